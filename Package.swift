@@ -178,7 +178,7 @@ let package = Package(
         .target(
             name: "FunctionHost",
             dependencies: [
-                "ChildProcess", "CWasmtime", "Disk", "FunctionKit",
+                "Address", "ChildProcess", "CWasmtime", "Disk", "FunctionKit", "Suppression",
                 .product(name: "Crypto", package: "swift-crypto"),
             ],
             path: "Runtime/FunctionHost",
@@ -348,7 +348,7 @@ let package = Package(
         .target(
             name: "FunctionProjects",
             dependencies: [
-                "Address", "CommandSupport", "FunctionHost", "FunctionKit", "NodeConfig",
+                "Address", "CommandSupport", "FunctionHost", "FunctionKit", "Lists", "NodeConfig",
                 "Suppression", "Token", "Wire", "Yams",
             ],
             path: "Runtime/FunctionProjects",

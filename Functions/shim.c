@@ -106,6 +106,14 @@ int quell_hmac(int algorithm, const byte *key, int key_count, const byte *bytes,
     return host_hmac(algorithm, key, key_count, bytes, count, out);
 }
 
+/* Likewise for guests that use LookupTable. */
+__attribute__((import_module("quell1"), import_name("lookup")))
+int host_lookup(const byte *, int, const byte *, int, byte *, int);
+int quell_lookup(const byte *name, int name_count, const byte *key, int count, byte *value,
+                 int capacity) {
+    return host_lookup(name, name_count, key, count, value, capacity);
+}
+
 /* `print` writes lines of the function's log, a long one in parts. */
 int putchar(int character) {
     static byte line[256];

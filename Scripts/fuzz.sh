@@ -15,7 +15,7 @@ cd "$(dirname "$0")/.."
 
 seconds=${1:-60}
 targets=(resp http token link form csv ndjson qfn address mail peer register member log cache state
-    sheet hashes evidence webhook milter h11)
+    sheet hashes evidence webhook milter table h11)
 [[ $# -ge 2 ]] && targets=("$2")
 scratch=.build-fuzz
 built=$scratch/release

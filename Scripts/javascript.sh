@@ -99,14 +99,14 @@ for name in globals library crypto testing; do
 done
 sed -n '/"""/,/"""/{/"""/d;s/^ *//;p}' Sources/FunctionKit/ZoneTable.swift |
     sed -e ':join' -e '/\\$/{N;s/\\\n//;b join' -e '}' >"$work/zones.txt"
-for name in engine check natives platform; do
+for name in engine check natives platform tables; do
     "$bin/clang" "${flags[@]}" -std=gnu23 -Wall -Werror -isystem "$work" "--embed-dir=$work" \
         -DSTACK_BYTES=$stack_bytes -c $own/$name.c -o "$work/$name.o"
 done
 # The stack comes first, so that an overflow traps.
 "$bin/wasm-ld" --no-entry --gc-sections --strip-all --stack-first -z stack-size=$stack_bytes \
     --max-memory=$((256 * 65536)) --export-memory "$work"/{engine,check,natives,platform}.o \
-    "$objects"/*.o "$libc" "$builtins" -o "$work/engine.wasm"
+    "$work/tables.o" "$objects"/*.o "$libc" "$builtins" -o "$work/engine.wasm"
 if grep -aq wasi_snapshot "$work/engine.wasm"; then
     fail "this wasi-libc needs a WASI call that $own/platform.c does not stub"
 fi

@@ -65,6 +65,7 @@ package final class AdminService: HTTPService {
     var tenantsLimit: Int = Limits.tenantsCount
     var unsaidKeys: UnsaidKeys = UnsaidKeys()
     var pendingKeyChanges: [PendingKeyChange] = []
+    var uploads: [ArtifactDigest: Upload] = [:]
     var auditReads: [AuditRead] = []
     /// Requests for a new recovery key whose claim waits for a majority.
     var claimingRequests: [Exchange: RecoveryKeyRequest] = [:]
@@ -315,7 +316,7 @@ package final class AdminService: HTTPService {
     ) throws -> Disposition {
         switch route {
         case .functions: functions(for: asker, into: &answer)
-        case .publish: return try publishFunction(call, by: asker, exchange)
+        case .publish: return try publishFunction(call, by: asker, exchange, into: &answer)
         case .activate: return try activateFunction(call, by: asker, exchange)
         case .rollback: return try rollBackFunction(call, by: asker, exchange)
         case .canary: return try tryFunction(call, .canary, by: asker, exchange)

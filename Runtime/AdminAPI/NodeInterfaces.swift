@@ -164,7 +164,12 @@ package protocol FunctionDeployments: AnyObject {
     /// What a version's manifest requests; nil if this node lacks the version.
     func grants(of digest: ArtifactDigest) -> Grants?
     /// Stores an artifact, then calls `AdminService.published`; false if the queue is full.
-    func publish(_ artifact: Artifact, _ digest: ArtifactDigest, for exchange: Exchange) -> Bool
+    func publish(
+        _ file: [UInt8],
+        _ head: Artifact,
+        _ digest: ArtifactDigest,
+        for exchange: Exchange
+    ) -> Bool
     /// Polls the voters, then calls `AdminService.record` or `refuse`.
     func ask(
         _ name: String,

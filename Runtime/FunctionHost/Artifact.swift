@@ -4,6 +4,7 @@
 //       smoke:  name u16 + bytes | request u32 + bytes | expected u32 + bytes (0: any good answer)
 //     --- what the digest covers ends here
 //     signature count u8 | public key 32 B | signature 64 B | ...
+//     the lookup tables, whose sizes and digests are in the manifest (TableEntry.swift)
 //
 // Big-endian. The SHA-256 over the first part is the function version's identity; each signature is
 // Ed25519 over "quell-function-1", a zero byte and that digest. Nothing of it is compressed and
@@ -71,6 +72,8 @@ public struct Artifact: Sendable {
     public let wasm: [UInt8]
     /// What it must answer.
     public let smoke: [SmokeRequest]
+    /// Its lookup tables; empty if only its head was read.
+    public private(set) var tables: [LookupTable] = []
     /// Who vouches for it.
     public private(set) var signatures: [ArtifactSignature]
 
@@ -80,11 +83,20 @@ public struct Artifact: Sendable {
     private static let magic = Array("QFN1".utf8)
 
     /// Puts an artifact together, signed by nobody.
-    public init(manifest: Manifest, wasm: [UInt8], smoke: [SmokeRequest]) {
+    public init(
+        manifest: Manifest,
+        wasm: [UInt8],
+        smoke: [SmokeRequest],
+        tables: [LookupTable] = []
+    ) {
         self.manifest = manifest
         self.wasm = wasm
         self.smoke = smoke
+        self.tables = tables
         signatures = []
+        guard !tables.isEmpty else { return }
+        self.manifest.tables = tables.map(\.entry)
+        self.manifest.spec.capabilities.insert(.lookup)
     }
 
     /// What the digest covers.
@@ -149,7 +161,13 @@ public struct Artifact: Sendable {
     }
 
     /// The whole file.
-    public var bytes: [UInt8] {
+    public var bytes: [UInt8] { tables.reduce(into: head) { $0 += $1.bytes } }
+
+    /// The size of the whole file.
+    public var bytesCount: Int { head.count + manifest.tablesBytes }
+
+    /// The file without its tables.
+    private var head: [UInt8] {
         var out = body
         out.append(UInt8(signatures.count))
         for one in signatures { out += one.signer + one.signature }
@@ -157,16 +175,30 @@ public struct Artifact: Sendable {
     }
 
     /// Reads a file that fills all of `bytes`; believes no count and no length.
+    ///
+    /// It hashes the tables, so no event loop calls it. They share the memory of `bytes`.
     public init(bytes: [UInt8]) throws(LoadError) {
-        guard bytes.count <= Limits.artifactBytes else {
-            throw .oversized(bytes: bytes.count, limit: Limits.artifactBytes)
+        try self.init(head: bytes)
+        guard bytes.count == bytesCount else { throw .artifact("the file is truncated or damaged") }
+        var start: Int = bytes.count - manifest.tablesBytes
+        for entry in manifest.tables {
+            let own: ArraySlice<UInt8> = bytes[start..<start + entry.bytesCount]
+            guard TableEntry(name: entry.name, keys: entry.keys, bytes: own) == entry else {
+                throw .artifact("its table \(entry.name) is not the one that was signed")
+            }
+            tables.append(try LookupTable(entry, in: bytes, at: start))
+            start += entry.bytesCount
         }
+    }
+
+    /// Reads all but the tables, which `bytes` may lack; the result cannot run.
+    public init(head bytes: [UInt8]) throws(LoadError) {
         guard bytes.starts(with: Artifact.magic) else {
             throw .artifact("the file is not a Quell artifact")
         }
         let parts: Parts
         do throws(DecodeError) {
-            parts = try Parts(bytes.span)
+            parts = try Parts(bytes.span.extracting(first: Limits.artifactBytes))
         } catch { throw .artifact("the file is truncated or damaged") }
         self.init(
             manifest: try Manifest(canonical: parts.manifest),
@@ -174,7 +206,7 @@ public struct Artifact: Sendable {
             smoke: parts.smoke
         )
         signatures = parts.signatures
-        guard self.bytes == bytes else { throw .artifact("the file is not in canonical form") }
+        guard bytes.starts(with: head) else { throw .artifact("the file is not in canonical form") }
     }
 
     /// The members as they lie in the file.
@@ -208,7 +240,6 @@ public struct Artifact: Sendable {
                     )
                 )
             }
-            guard cursor.remaining(bytes) == 0 else { throw .malformed }
         }
     }
 }

@@ -15,7 +15,7 @@ extension Capability {
         switch self {
         case .log: 3
         case .digest: 4
-        case .hmac, .classifyBounce: 6
+        case .hmac, .classifyBounce, .lookup: 6
         }
     }
 

@@ -29,6 +29,7 @@ public enum LoadError: Error, Equatable, CustomStringConvertible {
         case .engine(let why): why
         case .oversized(let bytes, let limit): "\(bytes) bytes of wasm, at most \(limit)"
         case .malformed(let why): "not a wasm module: \(why)"
+        case .undeclaredImport("quell1.lookup"): "uses a lookup table, but lists none in `tables`"
         case .undeclaredImport(let name): "imports \(name), which no declared capability provides"
         case .wrongABI(let why): "does not conform to ABI 1: \(why)"
         case .forbidden(let why): "not permitted: \(why)"

@@ -25,6 +25,8 @@ public enum Capability: String, CaseIterable, Sendable {
     case hmac
     /// What a failed delivery says about its recipient.
     case classifyBounce = "classify_bounce"
+    /// A query of the version's lookup tables.
+    case lookup
 }
 
 /// The rules of one function.

@@ -53,6 +53,7 @@ public final class FunctionVersion: Sendable {
     let window: Window
     /// The loaded script; nil for a WebAssembly module.
     let script: Script?
+    let tables: [LookupTable]
 
     /// Whether only an operator may replace it with the previous version.
     ///
@@ -84,10 +85,12 @@ public final class FunctionVersion: Sendable {
         failure: FailurePolicy,
         file: [UInt8] = [],
         grants: Grants = Grants(),
-        script: Script? = nil
+        script: Script? = nil,
+        tables: [LookupTable] = []
     ) throws(LoadError) {
         self.file = file
         self.script = script
+        self.tables = tables
         self.grants = grants
         self.smoke = smoke
         self.methods = methods
@@ -99,7 +102,7 @@ public final class FunctionVersion: Sendable {
             window = script.window
             return
         }
-        let linkage = try Linkage(module, spec, LogRing())
+        let linkage = try Linkage(module, spec, LogRing(), tables: tables)
         let (abi, memory, address) = try FunctionVersion.ask(linkage, spec)
         guard abi == Abi.version else {
             throw .wrongABI("`quell_abi` returns \(abi), not \(Abi.version)")

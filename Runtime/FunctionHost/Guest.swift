@@ -47,7 +47,7 @@ import FunctionKit
         // The scan has looked for what outlives a call only where calls were to share.
         mayShare = version.spec.isolation != .strict
         calls = version.module.engine.ticker.watch()
-        linkage = try Linkage(version.module, version.spec, version.log)
+        linkage = try Linkage(version.module, version.spec, version.log, tables: version.tables)
         unsafe values = .allocate(capacity: 2)
         unsafe values.initialize(repeating: wasmtime_val_raw_t(), count: 2)
     }

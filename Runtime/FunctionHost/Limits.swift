@@ -144,8 +144,25 @@ enum Limits {
     static let functionNameBytes = 32
     /// Bytes of what an author calls a version, such as 1.10.0-rc.2.
     static let versionBytes = 32
-    /// Bytes of an artifact: the largest module, and half as much of smoke requests and answers.
+    /// Bytes of an artifact without tables: the largest module, and half as much of smoke requests.
     static let artifactBytes = moduleBytes + moduleBytes / 2
+    /// Lookup tables of one version; a lookup compares their names one by one.
+    static let tablesCount: Int = 8
+    /// Keys of one version's tables: 10 MB without values.
+    static let tableKeysCount: Int = 1_000_000
+    /// Bytes of one version's tables: enough for a file of 16 MiB with 500,000 keys and values. An
+    /// artifact is one row of a backup, whose chunks have up to 32 MiB.
+    static let tablesBytes: Int = 24 << 20
+    /// The same for kind `forward`, whose artifact a worker thread sends in one piece.
+    static let forwardTablesBytes: Int = 131_072
+    /// Bytes of a key: any spelling of the longest address.
+    static let tableKeyBytes: Int = 1_024
+    /// Bytes of a value; guests reserve as much on their stack.
+    static let tableValueBytes: Int = 1_024
+    /// Slots that a lookup reads at most. Among a million keys, the farthest is about 35 from home.
+    static let tableProbesCount: Int = 128
+    /// Salts that a build tries. A million keys collide under one salt in 37 million.
+    static let tableSaltsCount: Int = 8
     /// Bytes of the name of a smoke request: a file name.
     static let smokeNameBytes = 255
     /// Calls of the host in one call: each line of a full log, and as many again.

@@ -36,12 +36,16 @@ import Glibc
         allowance: 0
     )
     private let log: LogRing
+    let tables: [LookupTable]
     /// Where the latest call that failed was, in bytes from the module's begin.
     var places: [Int] = []
     /// Off while a version's own requests are asked: nobody sent those.
     var keepsLines = true
 
-    init(_ log: LogRing) { self.log = log }
+    init(_ log: LogRing, tables: [LookupTable] = []) {
+        self.log = log
+        self.tables = tables
+    }
 
     /// The guest went on after it had been told to stop.
     var isExceeded: Bool { call.isExceeded }
@@ -126,8 +130,10 @@ import Glibc
     private let linker: OpaquePointer
     private let pre: OpaquePointer
 
-    init(_ module: CompiledModule, _ spec: FunctionSpec, _ log: LogRing) throws(LoadError) {
-        let host = HostContext(log)
+    init(_ module: CompiledModule, _ spec: FunctionSpec, _ log: LogRing, tables: [LookupTable])
+        throws(LoadError)
+    {
+        let host = HostContext(log, tables: tables)
         guard let linker = unsafe wasmtime_linker_new(module.engine.shared.pointer) else {
             throw .engine("no linker")
         }
@@ -217,6 +223,7 @@ import Glibc
     private static func callback(of capability: Capability) -> wasmtime_func_unchecked_callback_t {
         switch capability {
         case .log: return { env, _, values, _ in unsafe logCalled(env, values) }
+        case .lookup: return { env, caller, values, _ in unsafe lookupCalled(env, caller, values) }
         case .digest:
             return { env, caller, values, _ in unsafe compute(.digest, env, caller, values) }
         case .hmac:

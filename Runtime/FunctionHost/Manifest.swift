@@ -80,6 +80,8 @@ public struct Manifest: Equatable, Sendable {
     public var message = ""
     /// The level of the JavaScript API that its bundle needs; 0 for a WebAssembly module.
     public var javaScriptLevel = 0
+    /// Its lookup tables, in the order in which the artifact has them.
+    public internal(set) var tables: [TableEntry] = []
 
     /// The level of the JavaScript API that this release provides.
     public static let currentJavaScriptLevel = 1
@@ -146,7 +148,7 @@ public struct Manifest: Equatable, Sendable {
         // Only where it says something: what was signed before has no such line.
         if !message.isEmpty { lines.append("message: \(Grants.encoded(message))\n") }
         if spec.stateMinutes > 0 { lines.append("state: \(spec.stateMinutes)\n") }
-        return Array(lines.joined().utf8)
+        return Array((lines + tables.map(\.line)).joined().utf8)
     }
 
     /// Reads what `canonical` wrote, and nothing else.
@@ -165,6 +167,11 @@ public struct Manifest: Equatable, Sendable {
         if level != nil { others.removeFirst() }
         guard level ?? 0 <= Manifest.currentJavaScriptLevel else {
             throw .artifact("it needs a newer JavaScript API; upgrade Quell")
+        }
+        var tables: [TableEntry] = []
+        while let entry = others.last.flatMap({ TableEntry(line: $0) }) {
+            tables.insert(entry, at: 0)
+            others.removeLast()
         }
         let state = others.last.flatMap { line in
             line.hasPrefix("state: ") ? Int(line.dropFirst(7)) : nil
@@ -219,6 +226,7 @@ public struct Manifest: Equatable, Sendable {
         )
         self.message = message ?? ""
         javaScriptLevel = level ?? 0
+        self.tables = tables
         guard canonical == bytes else { throw .artifact("its manifest is not in canonical form") }
         try check()
     }
@@ -254,6 +262,7 @@ public struct Manifest: Equatable, Sendable {
             throw .artifact("`\(fault.line)` of its manifest: \(fault.fix)")
         }
         if let fix = grants.seesConflict(spec) { throw .artifact("`sees` of its manifest: \(fix)") }
+        if let fault = Manifest.fault(of: tables, kind) { throw .artifact(fault) }
         guard message.utf8.count <= Limits.messageBytes else {
             throw .artifact("a message of more than \(Limits.messageBytes) bytes")
         }
@@ -268,6 +277,9 @@ extension Manifest {
     public var hasLargePages: Bool {
         spec.kind == .link && spec.responseBytes > FunctionKit.Limits.responseBytes
     }
+
+    /// Whether it has lookup tables or may query them, which nodes of release 0.4.0 refuse.
+    public var usesTables: Bool { !tables.isEmpty || spec.capabilities.contains(.lookup) }
 
     /// Whether it has a tenant, or is a rule that nodes of release 0.3.0 refuse.
     public var needsRulesFeature: Bool {

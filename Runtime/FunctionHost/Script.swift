@@ -29,10 +29,11 @@ struct Script: Sendable {
         _ bundle: [UInt8],
         _ engine: CompiledModule,
         _ spec: FunctionSpec,
-        kind: Int32
+        kind: Int32,
+        tables: [LookupTable]
     ) throws(LoadError) {
         let (source, lines) = SourceLines.split(bundle)
-        let linkage = try Linkage(engine, spec, LogRing())
+        let linkage = try Linkage(engine, spec, LogRing(), tables: tables)
         let calls = engine.engine.ticker.watch()
         defer { engine.engine.ticker.forget(calls) }
         calls.bump()

@@ -11,6 +11,7 @@ extension Workshop {
     package func testOutcomes(
         of bundle: [UInt8],
         memoryPages: Int,
+        tables: [LookupTable],
         log: (String) -> Void
     ) throws(LoadError) -> [SmokeOutcome] {
         let spec = FunctionSpec(
@@ -33,7 +34,8 @@ extension Workshop {
             smoke: [],
             methods: [],
             failure: .closed,
-            script: try Script(bundle, engine, spec, kind: Script.testKind)
+            script: try Script(bundle, engine, spec, kind: Script.testKind, tables: tables),
+            tables: tables
         )
         let guest = try Guest(version, deadlineMillis: Limits.scriptLoadMillis)
         var names: [UInt8] = []

@@ -58,6 +58,9 @@ public final class Workshop: Sendable {
     /// The same, its smoke requests not asked yet.
     public func untried(_ artifact: Artifact) throws(LoadError) -> FunctionVersion {
         let manifest = artifact.manifest
+        guard artifact.tables.map(\.entry) == manifest.tables else {
+            throw .artifact("its tables are missing")
+        }
         let isScript = manifest.javaScriptLevel > 0
         let module = isScript ? try scriptEngine() : try module(artifact.wasm, manifest.spec)
         return try FunctionVersion(
@@ -69,19 +72,24 @@ public final class Workshop: Sendable {
             failure: manifest.failure,
             file: manifest.kind == .forward ? artifact.bytes : [],
             grants: manifest.grants,
-            script: isScript ? try script(artifact.wasm, module, manifest.spec) : nil
+            script: isScript ? try script(artifact, module) : nil,
+            tables: artifact.tables
         )
     }
 
-    private func script(
-        _ bundle: [UInt8],
-        _ engine: CompiledModule,
-        _ spec: FunctionSpec
-    ) throws(LoadError) -> Script {
+    private func script(_ artifact: Artifact, _ engine: CompiledModule) throws(LoadError) -> Script
+    {
+        let (bundle, spec): ([UInt8], FunctionSpec) = (artifact.wasm, artifact.manifest.spec)
         guard bundle.count <= spec.artifactBytes else {
             throw .script("\(bundle.count) bytes of JavaScript, at most \(spec.artifactBytes)")
         }
-        return try Script(bundle, engine, spec, kind: Int32(spec.kind.rawValue))
+        return try Script(
+            bundle,
+            engine,
+            spec,
+            kind: Int32(spec.kind.rawValue),
+            tables: artifact.tables
+        )
     }
 
     /// The JavaScript engine. It is part of the installation, so it is not scanned.

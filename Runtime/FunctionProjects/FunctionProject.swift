@@ -60,6 +60,8 @@ public struct PackedFunction: Sendable {
 
     /// The whole file.
     public var bytes: [UInt8] { artifact.bytes }
+    /// The size of that file.
+    public var bytesCount: Int { artifact.bytesCount }
     /// Its identity in hexadecimal digits.
     public var digest: String { hexText(artifact.digest) }
     /// Somebody vouches for it.
@@ -127,6 +129,7 @@ public struct FunctionProject {
     /// The folder.
     public let folder: String
     private let file: ManifestFile
+    private let tables: [LookupTable]
 
     /// The function's name, without its tenant.
     public var name: String { FunctionName(file.manifest.spec.name).local }
@@ -158,6 +161,7 @@ public struct FunctionProject {
         self.folder = folder
         do throws(ConfigError) {
             file = try ManifestFile.read(path: folder + "/function.yaml")
+            tables = try TableFile.tables(file.tables, in: folder, for: file.manifest.kind)
         } catch { throw .configuration(error.description) }
     }
 
@@ -182,7 +186,12 @@ public struct FunctionProject {
         }
         var smoke: [SmokeRequest] = []
         for proof in file.smoke { smoke.append(try request(proof)) }
-        return Artifact(manifest: file.manifest.completed(for: wasm), wasm: wasm, smoke: smoke)
+        return Artifact(
+            manifest: file.manifest.completed(for: wasm),
+            wasm: wasm,
+            smoke: smoke,
+            tables: tables
+        )
     }
 
     private func request(_ proof: ManifestFile.Proof) throws(NodeFailure) -> SmokeRequest {
@@ -256,6 +265,9 @@ public struct FunctionProject {
         withTests: Bool = true
     ) throws(NodeFailure) -> [FixtureReport] {
         let artifact = try artifact(wasm)
+        for table in tables where withTests {
+            note("\(folder): the table \(table.entry.name) has \(table.keysCount) keys")
+        }
         if entry != nil, file.manifest.kind.abi == .link, !file.manifest.grants.hasForms,
             String(decoding: wasm, as: UTF8.self).contains("quell-form")
         {
@@ -351,7 +363,11 @@ public struct FunctionProject {
         let problem: String
         do {
             let bundle = try Bundler.bundle(path, in: folder, as: name + ".test")
-            let outcomes = try workshop.testOutcomes(of: bundle, memoryPages: memoryPages) {
+            let outcomes = try workshop.testOutcomes(
+                of: bundle,
+                memoryPages: memoryPages,
+                tables: tables
+            ) {
                 note("\(path): \($0)")
             }
             if !outcomes.isEmpty { return outcomes.map { FixtureReport($0, prefix: path + ": ") } }

@@ -24,6 +24,7 @@ struct ManifestFile {
 
     let manifest: Manifest
     let smoke: [Proof]
+    let tables: [TableFile]
     /// Folder of the Swift sources.
     let sources: String
     /// A module that something else builds, in their place.
@@ -59,7 +60,7 @@ struct ManifestFile {
     private static let topKeys = [
         "name", "version", "abi", "kind", "isolation", "limits", "routes", "capabilities",
         "failure", "smoke", "build", "callers", "headers", "variables", "secrets", "state", "sees",
-        "classes", "tenant", "requires", "reasons",
+        "classes", "tenant", "requires", "reasons", "tables",
     ]
 
     private init(_ top: ManifestSection) throws(ConfigError) {
@@ -113,6 +114,7 @@ struct ManifestFile {
         if entry != nil { manifest.javaScriptLevel = Manifest.currentJavaScriptLevel }
         self.manifest = manifest
         smoke = try ManifestFile.proofs(top)
+        tables = try TableFile.all(in: top)
         module = try build?.optionalText("wasm")
         let folder = try build?.optionalText("sources")
         if let build, module != nil, folder != nil {

@@ -16,8 +16,8 @@ package enum ScriptTemplates {
 
     /// The folders of Functions/examples.
     package static let examples = [
-        "branded-preferences", "crm", "jwt-links", "old-links", "quiet-hours", "role-accounts",
-        "ses-events", "stripe", "survey",
+        "block-list", "branded-preferences", "crm", "jwt-links", "old-links", "quiet-hours",
+        "role-accounts", "ses-events", "stripe", "survey",
     ]
 
     /// A new function; its name decides its kind.

@@ -41,6 +41,9 @@ size_t heap_used(void);
 /* natives.c */
 JSValue make_natives(JSContext *context);
 
+/* tables.c */
+JSCFunction table_method;
+
 /* engine.c: runs pending jobs, and replaces a promise by its result. Takes over `value`.
  * Throws if any promise was rejected and has no handler. */
 JSValue settled(JSContext *context, JSValue value);

@@ -189,7 +189,8 @@ JSValue make_natives(JSContext *context) {
         JSCFunction *function;
     } all[] = {{"decode", decode}, {"encode", encode}, {"log", write_log},
                {"zoneRule", zone_rule}, {"random", next_random}, {"hash", hash},
-               {"classifyBounce", classify_bounce}, {"escapeHTML", escape_html}};
+               {"classifyBounce", classify_bounce}, {"escapeHTML", escape_html},
+               {"tableMethod", table_method}};
     JSValue natives = JS_NewObject(context);
     for (size_t at = 0; at < sizeof all / sizeof all[0]; at++) {
         JSValue function = JS_NewCFunction(context, all[at].function, all[at].name, 3);

@@ -210,6 +210,16 @@ declare module "quell" {
   }
 }
 
+/** A table that function.yaml lists under `tables`. */
+declare class LookupTable {
+  /** Throws a RangeError if there is no table of this name. */
+  constructor(name: string);
+  /** An address stands for its domain in a table of domains. */
+  has(key: string | { readonly local: string; readonly domain: string }): boolean;
+  /** Throws a TypeError if the table has no `value` column. */
+  get(key: string | { readonly local: string; readonly domain: string }): string | undefined;
+}
+
 // An imported file is its text, or for an image a `data:` URL.
 declare module "*.css" { const text: string; export default text; }
 declare module "*.html" { const text: string; export default text; }

@@ -47,9 +47,12 @@ package struct FunctionShelf: Sendable {
             switch words[0] {
             case "artifact":
                 guard let digest = ArtifactDigest(hex: words[1]), let millis = UInt64(words[3]),
-                    let file = FileManager.default.contents(atPath: path(digest)),
-                    let bytes = UInt32(exactly: file.count), bytes <= Cluster.Limits.artifactBytes,
-                    holds(Array(file), digest)
+                    let file = FileManager.default.contents(atPath: path(digest)).map({
+                        [UInt8]($0)
+                    }),
+                    let bytes = UInt32(exactly: file.count),
+                    bytes <= Cluster.Limits.artifactFileBytes,
+                    holds(file, digest)
                 else { continue }
                 let notice = ArtifactNotice(
                     digest: digest,
@@ -58,7 +61,7 @@ package struct FunctionShelf: Sendable {
                     publishedMillis: millis,
                     state: .preparing
                 )
-                contents.artifacts.append((notice, Array(file)))
+                contents.artifacts.append((notice, file))
             case "running":
                 guard let generation = UInt64(words[2]) else { continue }
                 contents.running[words[1]] = RunningVersion(
@@ -69,6 +72,21 @@ package struct FunctionShelf: Sendable {
             }
         }
         return contents
+    }
+
+    /// Deletes the large files that a crash or damage has left off the list; only at a start.
+    package func sweep() {
+        guard let list else { return }
+        let listed: String = String(decoding: list, as: UTF8.self)
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [] {
+            let isUnlisted: Bool = name.hasSuffix(".qfn") && !listed.contains(name.dropLast(4))
+            var facts: stat = stat()
+            guard isUnlisted || name.hasSuffix(".qfn.tmp"),
+                unsafe stat("\(folder)/\(name)", &facts) == 0,
+                facts.st_size > Int(Cluster.Limits.artifactBytes)
+            else { continue }
+            unsafe unlink("\(folder)/\(name)")
+        }
     }
 
     /// Files that another directory can begin with: the list, and the artifacts that it names.

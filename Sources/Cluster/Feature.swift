@@ -54,6 +54,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case undeliveredReports = "undelivered_reports"
     case outbox
     case ruleClasses = "rule_classes"
+    case lookupTables = "lookup_tables"
     case edgeReports = "edge_reports"
     case essentialStreams = "essential_streams"
 
@@ -117,6 +118,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .undeliveredReports: (6, "a forwarder's count of undelivered opt-outs")
         case .outbox: (6, "the outbox file of cache nodes")
         case .ruleClasses: (6, "the classes of a rule that a node has not loaded")
+        case .lookupTables: (6, "lookup tables in functions")
         case .edgeReports: (6, "addresses for cache nodes, and their relayed reports")
         case .essentialStreams: (6, "essential streams")
         }

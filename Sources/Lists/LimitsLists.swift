@@ -31,6 +31,8 @@ public enum ListLimits {
     ///
     /// 64 KiB of gzip may hold 64 MiB of empty lines. So much is read in some 3 ms.
     static let callBytes = 1_048_576
+    /// Bytes of a lookup table's file, which is read into memory: a million rows of 64 bytes.
+    static let keyedListBytes: Int = 64 << 20
     /// Levels of a JSON row: an object and, in members that are skipped, what others nest there.
     static let jsonDepth = 16
     /// Names of one JSON object; as many as the columns above, and a power of two.

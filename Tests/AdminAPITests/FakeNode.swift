@@ -307,7 +307,9 @@ extension FakeNode: FunctionDeployments, RepairControl, BackupControl {
     func ready(_ name: String) -> [FunctionVersion] { [] }
     func twins(of digest: ArtifactDigest) -> Set<ArtifactDigest> { [digest] }
     func grants(of digest: ArtifactDigest) -> Grants? { nil }
-    func publish(_: Artifact, _: ArtifactDigest, for exchange: Exchange) -> Bool { false }
+    func publish(_: [UInt8], _: Artifact, _: ArtifactDigest, for exchange: Exchange) -> Bool {
+        false
+    }
     func ask(_: String, _: RolloutRequest, by asker: FunctionAsker, for exchange: Exchange) {}
     func probe(_ name: String, _ digest: String?, for exchange: Exchange) {}
     func endQuarantine(_ why: StaticString) {}

@@ -22,7 +22,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Support"), str(HERE.parent / "Live")]
 
 ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x", "y", "js",
-        "rules", "tls", "arrow", "scan", "addresses", "rule-batch",
+        "rules", "tls", "arrow", "scan", "addresses", "rule-batch", "tables",
         "paced", "topics", "cache-miss", "cache-start")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
@@ -122,6 +122,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from deployed import deployed_rows, version_rows
     from growing import join_rows, tenant_rows
     from handovers import handover_rows
+    from lookups import table_rows
     from multitude import multitude_rows
     from overheads import cache_start_rows, miss_rows, paced_rows, topic_rows
     from owned_rules import rule_rows
@@ -140,7 +141,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows,
             "s": subscription_rows, "scan": scan_rows, "addresses": address_rows,
             "valkey": valkey_rows, "sending-day": sending_day_rows, "rule-batch": batch_rows,
-            "arrow": arrow_rows, "spark": spark_rows,
+            "arrow": arrow_rows, "spark": spark_rows, "tables": table_rows,
             "paced": paced_rows, "topics": topic_rows,
             "cache-miss": miss_rows, "cache-start": cache_start_rows,
             "join": join_rows, "tenants": tenant_rows,

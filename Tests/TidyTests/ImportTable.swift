@@ -48,7 +48,8 @@ enum ImportTable {
             "CTLSServer", "Milter",
         ]),
         "Runtime/FunctionHost": platform.union([
-            "ChildProcess", "FunctionKit", "CWasmtime", "Crypto", "Foundation", "Disk",
+            "ChildProcess", "FunctionKit", "CWasmtime", "Crypto", "Foundation", "Disk", "Address",
+            "Suppression",
         ]),
         "Runtime/NodeConfig": platform.union([
             "Cluster", "EventLoop", "Foundation", "Logging", "Servers", "Storage", "Token", "Yams",
@@ -63,7 +64,7 @@ enum ImportTable {
         ],
         "Runtime/FunctionProjects": [
             "Foundation", "FunctionHost", "FunctionKit", "NodeConfig", "Suppression", "Token",
-            "Wire", "Yams", "CommandSupport", "Glibc", "Address",
+            "Wire", "Yams", "CommandSupport", "Glibc", "Address", "Lists",
         ],
         "Runtime/Backups": [
             "ChildProcess", "Cluster", "EventLoop", "Foundation", "FunctionHost", "Glibc",

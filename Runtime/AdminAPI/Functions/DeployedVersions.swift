@@ -58,7 +58,7 @@ package struct ArtifactLabel {
     /// Reads the bytes of a file that was found whole; nil for what is none after all.
     package init?(_ bytes: [UInt8]) {
         do throws(LoadError) {
-            let artifact = try Artifact(bytes: bytes)
+            let artifact = try Artifact(head: bytes)
             version = artifact.manifest.version
             message = artifact.manifest.message
             signers = artifact.signatures.map(\.signer)

@@ -1,7 +1,8 @@
 // Functions on the admin listener: publish, activate, roll back, probe, and who may sign.
 //
 //     GET  /v1/functions            what serves, and what became of each artifact on each node
-//     POST /v1/functions            the bytes of a .qfn -> {"name","digest","bytes"}
+//     POST /v1/functions            the bytes of a .qfn -> {"name","digest","bytes"}; see
+//                                   UploadRoute.swift
 //     POST /v1/functions/activate   {"name","digest"} -> {"name","digest","generation"}
 //     POST /v1/functions/rollback   {"name","to"?} -> the same, with the digest that served before;
 //                                   the next one goes further back
@@ -28,16 +29,8 @@ import Token
 import Wire
 
 extension AdminService {
-    /// Publishes an artifact.
-    func publishFunction(
-        _ call: Call,
-        by asker: FunctionAsker,
-        _ exchange: Exchange
-    ) throws -> Disposition {
-        let artifact: Artifact
-        do throws(LoadError) {
-            artifact = try Artifact(bytes: call.body)
-        } catch { throw Refused(.badRequest, "\(error.description).") }
+    /// Refuses an artifact that may not be published; returns its digest.
+    func admit(_ artifact: Artifact, by asker: FunctionAsker) throws -> ArtifactDigest {
         do throws(LoadError) {
             try artifact.verify(trusting: catalog.trustedDeployers)
         } catch {
@@ -45,6 +38,7 @@ extension AdminService {
         }
         let name = artifact.manifest.spec.name
         try authorize(asker, name, new: artifact.manifest)
+        if artifact.manifest.usesTables { try catalog.require(.lookupTables) }
         if artifact.manifest.needsRulesFeature { try catalog.require(.rules) }
         if artifact.manifest.javaScriptLevel > 0 { try catalog.require(.javaScript) }
         if artifact.manifest.hasLargePages { try catalog.require(.largePages) }
@@ -63,10 +57,14 @@ extension AdminService {
         try requireRoom(for: name)
         for case let same? in [digest, ArtifactDigest(artifact.bareDigest)]
         where catalog.banned.contains(same) { throw banned(same) }
-        guard deploys.publish(artifact, digest, for: exchange) else {
-            throw Refused(.unavailable, "Too many function operations are queued; try again.")
+        if let most = deploys.machine.exceededTablesLimit(by: name, bytes: artifact.bytesCount) {
+            throw Refused(
+                .conflict,
+                "With this version, lookup tables would exceed the limit of \(most >> 20) MiB. "
+                    + "Make it smaller, or delete other large versions with `quell fn ban`."
+            )
         }
-        return .later
+        return digest
     }
 
     /// An artifact is on the disk; whoever published it hears so.

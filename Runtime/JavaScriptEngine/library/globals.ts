@@ -2,6 +2,7 @@
 // library, which makes its memory image, and so each `reset`, a quarter smaller.
 
 import { natives } from "./natives";
+import { LookupTable } from "./tables";
 
 const isIterable = (value: object | null): value is Iterable<unknown> =>
   value !== null && Symbol.iterator in value;
@@ -20,6 +21,7 @@ const writer = (level: number) => (...values: unknown[]): void =>
 
 Object.assign(globalThis, {
   console: { debug: writer(0), log: writer(1), info: writer(1), warn: writer(2), error: writer(3) },
+  LookupTable,
   queueMicrotask: (job: () => void): void => void Promise.resolve().then(job),
   fetch(): never { throw new TypeError("a function cannot make requests; see quell forward"); },
 });

@@ -13,6 +13,7 @@ interface Natives {
   random(): number;
   hash(algorithm: number, bytes: Uint8Array, key?: Uint8Array): ArrayBuffer;
   classifyBounce(status: Uint8Array, diagnostic: Uint8Array, address: Uint8Array): number;
+  tableMethod(name: string, wantsValue: boolean): (key: unknown) => unknown;
   /** Checks a script's default export, and returns what answers requests of its kind. */
   bind(handlers: unknown, kind: number): Dispatch | undefined;
   /** The prototype of a check's message. */

@@ -18,8 +18,8 @@ import Synchronization
 
 /// Something to be done.
 enum FunctionJob: Sendable {
-    /// Put an artifact that is known to be one on the disk.
-    case keep(Artifact, ArtifactNotice)
+    /// Verify a published artifact's tables and store it; `known` is the node's earlier copy.
+    case keep([UInt8], ArtifactNotice, known: [UInt8]?)
     /// Look at what a peer sent, then the same.
     case take(ArtifactDigest, publishedMillis: UInt64, [UInt8], from: NodeID)
     /// Verify, compile and try.
@@ -78,7 +78,9 @@ final class FunctionThread: Sendable {
             }
             let result: FunctionResult?
             switch job {
-            case .keep(let artifact, let notice): result = keep(artifact, notice)
+            case .keep(let bytes, let notice, let known):
+                // The running version shares the known bytes, so a second copy would stay too.
+                result = keep(known == bytes ? known ?? bytes : bytes, notice)
             case .take(let digest, let millis, let bytes, let from):
                 result = take(digest, millis, bytes, from)
             case .prepare(let digest, let bytes, let trusted):
@@ -95,9 +97,9 @@ final class FunctionThread: Sendable {
         }
     }
 
-    private func keep(_ artifact: Artifact, _ notice: ArtifactNotice) -> FunctionResult {
-        let bytes = artifact.bytes
+    private func keep(_ bytes: [UInt8], _ notice: ArtifactNotice) -> FunctionResult {
         do throws(LoadError) {
+            _ = try Artifact(bytes: bytes)
             try shelf.keep(bytes, notice.digest)
             return .kept(notice, bytes)
         } catch { return .spoiled(notice.digest, from: nil, why: error.description) }
@@ -173,7 +175,7 @@ extension ArtifactNotice {
         self.init(
             digest: digest,
             name: artifact.manifest.spec.name,
-            bytes: UInt32(clamping: artifact.bytes.count),
+            bytes: UInt32(clamping: artifact.bytesCount),
             publishedMillis: publishedMillis,
             state: .preparing
         )

@@ -35,6 +35,7 @@ extension Functions {
         let runtime = configured.without(modules: parts.catalog.bannedWords)
         if parts.config.runsWasm { report(runtime, parts.log) }
         let shelf = FunctionShelf(folder: settings.cache)
+        shelf.sweep()
         var start = FunctionStart(
             first: runtime,
             runtime: runtime,

@@ -505,19 +505,24 @@ final class RolloutDoor: FunctionDeployments {
         if let version = versions[digest] { return version.grants }
         guard let file = files[digest] else { return nil }
         do throws(LoadError) {
-            return try Artifact(bytes: file).manifest.grants
+            return try Artifact(head: file).manifest.grants
         } catch { return nil }
     }
 
     /// Keeps an artifact; whoever published it hears of that. False when too much waits.
-    func publish(_ artifact: Artifact, _ digest: ArtifactDigest, for exchange: Exchange) -> Bool {
+    func publish(
+        _ file: [UInt8],
+        _ artifact: Artifact,
+        _ digest: ArtifactDigest,
+        for exchange: Exchange
+    ) -> Bool {
         // One that is here is published again: that makes it the newest on all nodes, whatever
         // their clocks say, and where it failed it is tried once more.
         var notice = ArtifactNotice(artifact, digest, Clock.wallMilliseconds())
         if let known = machine.notices.first(where: { $0.digest == digest }) {
             notice.publishedMillis = max(notice.publishedMillis, known.publishedMillis + 1)
         }
-        guard thread.post(.keep(artifact, notice)) else { return false }
+        guard thread.post(.keep(file, notice, known: files[digest])) else { return false }
         publishing[notice.digest, default: []].append(exchange)
         return true
     }

@@ -785,6 +785,7 @@ final class NodeLoop: Turn {
         settings.tick(now: now)
         backups.tick(now: now)
         deploys.tick(now: now)
+        adminService.expireUploads(now: now)
         deploys.copyLogs(config.functionLog)
         state.tick(on: loop, peers, isSettled: !deploys.machine.isWaiting)
         founder.tick()

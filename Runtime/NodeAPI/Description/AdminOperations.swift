@@ -294,7 +294,15 @@ extension AdminRoute: DescribedRoutes {
     private var rollout: Operation {
         switch self {
         case .publish:
-            Operation("Publish a function version.", answer: .version, .conflict).with {
+            Operation(
+                "Publish a function version, whole or in pieces.",
+                query: [
+                    Parameter("offset", .count, "The position of this piece in the file."),
+                    Parameter("digest", .digest, "The version, for every piece after the first."),
+                ],
+                answer: .version,
+                .conflict
+            ).with {
                 $0.body = [("application/octet-stream", .text)]
             }
         case .activate:
@@ -598,7 +606,10 @@ extension Shape {
         ["name": text, "percent": whole(0...100)],
         optional: ["digest": digest.orNull]
     ).named("FunctionTrial")
-    fileprivate static let version = object(["name": text, "digest": digest, "bytes": count]).named(
+    fileprivate static let version = object(
+        ["name": text, "digest": digest, "bytes": count],
+        optional: ["missing": count]
+    ).named(
         "FunctionVersion"
     )
     fileprivate static let farewell = object([

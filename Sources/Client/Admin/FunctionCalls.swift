@@ -379,15 +379,27 @@ public struct DeployerRow: Sendable {
 extension QuellClient {
     /// Hands an artifact to the node, which spreads it.
     public func publishFunction(_ bytes: [UInt8]) throws(ClientError) -> PublishedFunction {
-        var request = Request(.post, "/v1/functions")
-        request.body = bytes
-        request.contentType = "application/octet-stream"
-        let json = try ask(request)
-        guard let name = json["name"]?.string, let digest = json["digest"]?.string else {
-            throw unexpected("published function")
+        let step: Int = QuellClient.artifactPieceBytes
+        var query: [(StaticString, String)] = bytes.count > step ? [("offset", "0")] : []
+        var offset: Int = 0
+        while true {
+            var request = Request(.post, "/v1/functions", query: query)
+            request.body = Array(bytes[offset...].prefix(step))
+            request.contentType = "application/octet-stream"
+            let json = try ask(request)
+            offset += step
+            guard let name = json["name"]?.string, let digest = json["digest"]?.string,
+                (json["missing"] == nil) == (offset >= bytes.count)
+            else { throw unexpected("published function") }
+            guard offset < bytes.count else {
+                return PublishedFunction(name: name, digest: digest, json: json.text)
+            }
+            query = [("offset", "\(offset)"), ("digest", digest)]
         }
-        return PublishedFunction(name: name, digest: digest, json: json.text)
     }
+
+    /// The bytes of an artifact that a node takes in one request.
+    package static var artifactPieceBytes: Int { 393_216 }
 
     /// Lets a published version serve on every node.
     public func activateFunction(

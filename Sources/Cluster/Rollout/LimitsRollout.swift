@@ -27,8 +27,15 @@ extension Limits {
     /// The same with tenants' functions; at 421 bytes for a notice, all fit into one frame.
     public static let artifactsCount: Int =
         sharedArtifactsCount + 2 * versionsCount * ownedFunctionsCount
-    /// Bytes of an artifact, as FunctionHost has it: a module of 256 KiB and half as much again.
+    /// Bytes of an artifact without tables, as FunctionHost has it: 256 KiB and half as much again.
     public static let artifactBytes: UInt32 = 393_216
+    /// Bytes of one version's lookup tables, as FunctionHost has it, and of one tenant's.
+    public static let tablesBytes: UInt32 = 24 << 20
+    /// Bytes of an artifact with its tables.
+    public static let artifactFileBytes: UInt32 = artifactBytes + tablesBytes
+    /// Bytes of the tables of all shared functions, and again of all tenants' functions: twelve
+    /// lists of 500,000 addresses. A node usually keeps three versions of each in memory.
+    static let clusterTablesBytes: Int = 64 << 20
     /// Bytes of an artifact in one message: a sixteenth of a frame, so that writes pass between.
     public static let pieceBytes: UInt32 = 65_536
     /// Bytes of the reason for which a version cannot serve.

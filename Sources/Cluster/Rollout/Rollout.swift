@@ -184,10 +184,11 @@ public struct Rollout: Sendable {
             ask(ticket, name, proposal, until: deadline, now: now, into: &effects)
         case .ticked: ticked(now: now, into: &effects)
         }
-        // Reports are frequent, and with hundreds of artifacts the rest of a step takes long.
+        // Reports and pieces are frequent, and with hundreds of artifacts the rest takes long.
         let isReport: Bool =
             switch event {
-            case .observed, .reported, .received(_, .report): true
+            case .observed, .reported, .received(_, .report), .received(_, .want): true
+            case .received(_, .piece): fetch != nil
             default: false
             }
         settle(now: now, mayChangeArtifacts: !isReport, into: &effects)

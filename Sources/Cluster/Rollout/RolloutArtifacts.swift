@@ -233,6 +233,9 @@ extension Rollout {
         guard var current = fetch, current.notice.digest == digest, current.from == node,
             total == current.notice.bytes, Int(offset) == current.bytes.count
         else { return }
+        // With a second reference to the buffer, each piece would copy all pieces before it.
+        fetch = nil
+        current.bytes.reserveCapacity(Int(total))
         current.bytes += bytes
         current.deadline = pieceDeadline
         guard current.bytes.count == Int(total) else {
@@ -240,7 +243,6 @@ extension Rollout {
             let next = UInt32(current.bytes.count)
             return effects.append(.send(node, .want(digest, offset: next)))
         }
-        fetch = nil
         landing.insert(digest)
         effects.append(
             .keep(

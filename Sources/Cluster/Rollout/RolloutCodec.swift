@@ -65,7 +65,7 @@ extension RolloutMessage {
             let offset = try cursor.u32(bytes)
             let total = try cursor.u32(bytes)
             let count = try cursor.u32(bytes)
-            guard total <= Limits.artifactBytes, count > 0, count <= Limits.pieceBytes,
+            guard total <= Limits.artifactFileBytes, count > 0, count <= Limits.pieceBytes,
                 UInt64(offset) + UInt64(count) <= UInt64(total)
             else { throw .malformed }
             let piece = try cursor.take(Int(count), of: bytes)
@@ -116,7 +116,7 @@ extension ArtifactNotice {
         bytes = try cursor.u32(all)
         publishedMillis = try cursor.u64(all)
         generation = try cursor.generation(all)
-        guard bytes > 0, bytes <= Limits.artifactBytes else { throw .malformed }
+        guard bytes > 0, bytes <= Limits.artifactFileBytes else { throw .malformed }
         switch try cursor.u8(all) {
         case 1: state = .preparing
         case 2: state = .ready

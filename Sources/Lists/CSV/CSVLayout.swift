@@ -315,7 +315,7 @@ struct CSVLayout: Sendable {
 }
 
 /// A first line `sep=;`, in quotes or not.
-private struct ToldSeparator {
+struct ToldSeparator {
     var separator: UInt8 = 0
     var next = 0
 

@@ -47,7 +47,8 @@ def test_every_fixture_of_an_example_passes(tmp_path, name):
 
 
 @pytest.mark.parametrize("page, name", [
-    ("address-rules", "role-accounts"), ("forwarding", "crm"), ("write-and-test", "quiet-hours")])
+    ("address-rules", "role-accounts"), ("forwarding", "crm"), ("write-and-test", "quiet-hours"),
+    ("lookup-tables", "block-list")])
 def test_the_manual_shows_the_example(page, name):
     """The page's last TypeScript block is the example's source."""
     text = (ROOT / "Docs" / "functions" / f"{page}.md").read_text()

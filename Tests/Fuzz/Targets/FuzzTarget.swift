@@ -30,6 +30,7 @@ struct FuzzTarget: Sendable, CustomStringConvertible {
         FuzzTarget(name: "sheet", finding: FuzzUnpack.sheet),
         FuzzTarget(name: "hashes", finding: FuzzUnpack.hashes),
         FuzzTarget(name: "qfn", finding: FuzzArtifact.finding),
+        FuzzTarget(name: "table", finding: FuzzTable.finding),
         FuzzTarget(name: "address", finding: FuzzAddress.finding),
         FuzzTarget(name: "evidence", finding: FuzzEvidence.finding),
         FuzzTarget(name: "mail", finding: FuzzMail.finding),

@@ -162,7 +162,9 @@ struct Deployer {
         let published = try doors.call { client throws(ClientError) in
             try client.publishFunction(packed.bytes)
         }
-        try waitUntilReady(published)
+        let size: Int = packed.bytesCount
+        try waitUntilReady(published, millis: 30_000 + Deployer.transferMillis(bytes: size))
+        try waitForCaches(toFetch: published.digest, bytes: size)
         if let trial {
             return try change { client throws(ClientError) in
                 try client.tryFunction(
@@ -191,10 +193,10 @@ struct Deployer {
     }
 
     /// Every live node has it ready; the first that cannot ends the deploy.
-    private func waitUntilReady(_ published: PublishedFunction) throws(Failure) {
+    private func waitUntilReady(_ published: PublishedFunction, millis: Int) throws(Failure) {
         let settled: Set<String> = ["ready", "active", "canary", "shadow", "unreachable"]
         var places: [VersionPlace] = []
-        for _ in 0..<1_200 {
+        for _ in 0..<millis / 25 {
             places = try self.places(published.digest)
             for place in places where place.state == "failed" {
                 throw Failure(
@@ -209,7 +211,7 @@ struct Deployer {
         let names: String = late.isEmpty ? published.name : late.joined(separator: ", ")
         throw Failure(
             .unreachable,
-            "\(names) did not become ready within 30 s; "
+            "\(names) did not become ready within \(millis / 1_000) s; "
                 + "nothing was activated; see `quell fn status`"
         )
     }

@@ -1,0 +1,19 @@
+# A platform's block list. It has no `tenant`, so it applies to all tenants.
+name: block-list
+version: 1.0.0
+kind: check
+classes: [marketing]       # other mail skips the rule
+sees: [address]            # only an admin can activate the first version that has this line
+reasons: [blocked_address, blocked_domain]
+tables:
+  - name: addresses
+    file: lists/addresses.csv    # github-workflow.yml replaces it every day
+    keys: address
+  - name: domains
+    file: lists/domains.txt
+    keys: domain
+smoke:
+  - request: fixtures/person.http
+    expect: fixtures/person.txt
+build:
+  entry: src/index.ts
