@@ -4,6 +4,7 @@ It runs only after `make setup FOR=spark`. Without `QUELL_LIVE=full` it uses 200
 """
 
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -11,11 +12,13 @@ import pytest
 from api import Api
 from cluster import DEADLINE, eventually, quell
 from installing import examples, installed, libraries, line_count
+from rules import deploy_country_rule
 from spark_driver import started
 
 pytestmark = [pytest.mark.integration, pytest.mark.alone]
 
-EXAMPLE = examples("spark.md")[0]
+EXAMPLE, *_, BY_REASON = examples("spark.md")
+COUNTRIES = ["FR", "DE", None]
 STEP = 20
 WRITE = """
     import duckdb
@@ -39,6 +42,10 @@ DECISIONS = """
     assert [row[:3] for row in found] == [tuple(row) for row in rows.collect()]
     assert found[0].__fields__ == [*rows.columns, "quell_decision", "quell_reason"]
     result = [row[3:] for row in found]
+    """
+WITH_COUNTRIES = """
+    rows = spark.read.parquet(source).where(f"id < {count}")
+    rows.selectExpr("email", "array('FR', 'DE', NULL)[id % 3] AS Country").write.parquet(countries)
     """
 ALLOWED = 'quell_check_decisions_total{decision="allow"}'
 
@@ -72,6 +79,18 @@ def test_an_audience_on_spark(fresh, tmp_path, full, figure):
         assert "no valid email address" in spark.ask("""
             from quell_client.spark import allowed
             allowed(spark.sql("SELECT 'Ann' AS name"), "name", stream="marketing")""")["error"]
+
+        law, ruled = deploy_country_rule(cluster, tmp_path), min(count, 1_000_000)
+        spark.run(WITH_COUNTRIES, source=source, count=ruled, countries=tmp_path / "countries")
+        began = time.monotonic()
+        found = spark.run(BY_REASON + "result = counts.collect()", source=tmp_path / "countries")
+        figure(f"{ruled:,} rows with a country rule: {time.monotonic() - began:.1f} s")
+        results = {"FR": ("allow", None, None, None), "DE": ("deny", None, law, "no_consent"),
+                   None: ("later", None, law, "missing_attribute:country")}
+        assert {tuple(row[:4]): row[4] for row in found} == Counter(
+            results[COUNTRIES[n % 3]] if n % STEP else ("deny", "import", None, None)
+            for n in range(ruled))
+        assert quell("fn", "rm", law, "--cluster", cluster.file).returncode == 0
 
         for name in ("all nodes", "one killed"):
             began, before = time.monotonic(), first.metric(ALLOWED)

@@ -6,8 +6,26 @@ from pathlib import Path
 
 from api import Api
 from cluster import Cluster, address, eventually
-from fn import admin, artifact, seed, unpacked
+from fn import admin, artifact, edit, seed, unpacked
+from scripts import deploy, project
 from tenancy import Admin
+
+COUNTRY_RULE = """export default {
+  check({ attributes: { country, age } }) {
+    if (country === "DE") return { deny: "no_consent" };
+    return Number(age) < 16 ? { deny: "too_young" } : "allow";
+  },
+};"""
+
+
+def deploy_country_rule(cluster: Cluster, parent: Path, *flags: str) -> str:
+    """Deploys a rule that requires `country`, and denies DE and an `age` below 16; its name."""
+    terms = "requires: [country]\nreasons: [no_consent, too_young]\nlimits: {deadline_ms: 50}"
+    folder = project(parent, "check", COUNTRY_RULE, terms)
+    (folder / "fixtures" / "smoke.http").write_text(
+        "GET /v1/check?stream=marketing&attributes.country=FR\n")
+    edit(folder, "function.yaml", "name: check", "name: law")
+    return deploy(cluster, folder, *flags)["name"]
 
 
 def new_tenant(cluster: Cluster) -> tuple[str, str]:

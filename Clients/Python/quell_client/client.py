@@ -96,6 +96,12 @@ class Question(NamedTuple):
                 for part in batches(addresses, extra_bytes + ATTRIBUTES_COST)]
 
 
+class RowAnswer(Answer):
+    """The answer about a row of a table. Unlike a plain check, a refused key fails the job."""
+
+    __slots__ = ()
+
+
 class AsyncClient:
     """Asks several nodes as if they were one. For one event loop at a time; not for threads.
 
@@ -578,6 +584,16 @@ class AsyncClient:
                 if compact.UNKNOWN in codes:
                     rest(found[0])
         return compact.Codes(codes, NO_LEASE)
+
+    async def _check_rows(
+            self, question: Question, addresses: List[str], each: List[Pairs]) -> List[Answer]:
+        """Asks in JSON, which has each row's attributes and its rule, for `arrow.py`."""
+        async def ask(asked: Question, part: List[str], deadline: float) -> List[Answer]:
+            return await self._decide("/v1/check", kind, read_checks, asked, part, {}, {}, deadline)
+        kind: Type[Answer] = RowAnswer
+        return await self._in_turn(ask, [
+            (question._replace(each=tuple(each[part])), addresses[part])
+            for part in batches(addresses, ATTRIBUTES_COST if each else 0)])
 
     def _patience(self, count: int) -> float:
         return self._hedge_after + PATIENCE_PER_ADDRESS * count

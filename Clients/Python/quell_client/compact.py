@@ -2,14 +2,15 @@
 
 from typing import List, NamedTuple
 
-from .answers import Unusable
+from .answers import Answer, Unusable
 
 MEDIA_TYPE = "application/octet-stream"
-UNKNOWN, ALLOW, INVALID, LATER = 0, 1, 2, 4
+UNKNOWN, ALLOW, INVALID, DENY, LATER = 0, 1, 2, 3, 4
 # Every other value denies too, for a reason that this release does not know.
 REASONS = {
     2: "invalid", 11: "unsubscribe", 12: "complaint", 13: "hard_bounce", 14: "soft_bounce",
     15: "manual", 16: "import", 17: "legal", 18: "erasure", 19: "pause"}
+CODES = {reason: code for code, reason in REASONS.items()}
 
 
 class Codes(NamedTuple):
@@ -24,6 +25,13 @@ def read_codes(count: int, body: bytes) -> bytes:
     if len(body) != count:
         raise Unusable(f"{len(body)} answers to {count} questions")
     return body
+
+
+def code_of(answer: Answer) -> int:
+    """The byte that a compact response would have had in place of this answer."""
+    if answer._decision != "deny":
+        return ALLOW if answer._decision == "allow" else UNKNOWN
+    return LATER if answer.not_before else CODES.get(answer.reason, DENY)
 
 
 def undecided(lines: bytes, codes: bytes) -> bytes:

@@ -5,12 +5,11 @@ Both functions are lazy, as all transformations are: each action checks the rows
 
 # mypy: disable-error-code="import"
 
-from typing import Any, Callable, Iterator, List
+from typing import Any, Callable, Dict, Iterator, List
 
 from pyspark.sql.types import StringType, StructField, StructType
 
-from .arrow import (
-    DECISION_COLUMN, REASON_COLUMN, Audience, column_index, no_address, require_new_columns)
+from .arrow import Audience, column_index, no_address, require_new_columns
 
 
 def allowed(frame: Any, column: str, **options: Any) -> Any:
@@ -19,7 +18,7 @@ def allowed(frame: Any, column: str, **options: Any) -> Any:
     The job fails if Quell cannot decide about a row. This call reads the column up to its first
     address, and raises `ValueError` if it has rows but no address.
     """
-    audience, index = Audience(**options), address_index(frame, column)
+    audience, index = audience_of(frame, options), address_index(frame, column)
     # An executor cannot tell: one partition of a correct column may have no address.
     looks_valid = f"cast(c{index} as string) rlike '.@.+[.].'"
     if not frame.isStreaming and renamed(frame).where(looks_valid).isEmpty():
@@ -33,14 +32,26 @@ def allowed(frame: Any, column: str, **options: Any) -> Any:
 
 
 def with_decisions(frame: Any, column: str, **options: Any) -> Any:
-    """All rows, with `quell_decision` (`allow`, `deny`, `later`, `unknown`) and `quell_reason`."""
-    audience, index = Audience(**options), address_index(frame, column)
-    require_new_columns(frame.columns)
+    """All rows, with `quell_decision` (`allow`, `deny`, `later`, `unknown`) and `quell_reason`.
+
+    With `explain=True`, the rows also get `quell_rule` and `quell_rule_reason`.
+    """
+    audience, index = audience_of(frame, options), address_index(frame, column)
+    require_new_columns(frame.columns, audience.added_columns)
 
     def decide(batches: Iterator[Any]) -> Iterator[Any]:
         for batch in batches:
             yield audience.with_decisions(batch, index)
-    return mapped(frame, decide, [DECISION_COLUMN, REASON_COLUMN])
+    return mapped(frame, decide, audience.added_columns)
+
+
+def audience_of(frame: Any, options: Dict[str, Any]) -> Audience:
+    """An audience that finds its attribute columns under the names that `renamed` gives them."""
+    audience = Audience(**options)
+    audience.attribute_columns = {
+        name: f"c{index}" for name, index
+        in zip(audience.attribute_columns, audience.attribute_indices(frame.columns))}
+    return audience
 
 
 def mapped(frame: Any, change: Callable[[Iterator[Any]], Iterator[Any]], added: List[str]) -> Any:

@@ -20,7 +20,7 @@ from typing import (
 from . import greenlets
 from .addresses import checked_refs, listed
 from .answers import Answer, Answers
-from .attributes import Attributes, ManyAttributes, materialized_attributes
+from .attributes import Attributes, ManyAttributes, Pairs, materialized_attributes
 from .cache import Cache
 from .client import AsyncClient, Question, nodes_and_key, several, tls_of_environment
 from .compact import Codes
@@ -328,6 +328,10 @@ class Client:
 
     def _check_lines(self, question: Question, lines: bytes, codes: bytes) -> Codes:
         return self._background().run(lambda client: client._check_lines(question, lines, codes))
+
+    def _check_rows(
+            self, question: Question, addresses: List[str], each: List[Pairs]) -> List[Answer]:
+        return self._background().run(lambda client: client._check_rows(question, addresses, each))
 
     def close(self) -> None:
         """Ends the connections; who still waits for an answer gets `CancelledError`."""

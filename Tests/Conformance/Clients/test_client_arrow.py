@@ -12,12 +12,13 @@ from cluster import address
 from installing import examples, libraries
 from pretender import Pretender, reply
 from quell_client import QuellError
+from rules import deploy_country_rule, new_tenant
 from sending import CountingProxy
 
 pytestmark = pytest.mark.integration
 
 NEWS = {"stream": "marketing", "topic": "news"}
-_, DUCKDB, PARQUET, POLARS = examples("spark.md")
+_, DUCKDB, PARQUET, POLARS, _ = examples("spark.md")
 
 
 @pytest.fixture(scope="module")
@@ -227,3 +228,56 @@ def test_a_column_without_addresses_is_an_error(
     assert [file.name for file in tmp_path.iterdir()] == ["in"]
     late = modules.pa.concat_tables([names, modules.pa.table({"email": [gone]})])
     assert arrow.allowed(late, "email", **NEWS).num_rows == 0
+
+
+def test_attributes_come_from_columns(modules, fresh, tmp_path):
+    """Each row has its own attributes and its own explanation, in Arrow, Parquet and DuckDB."""
+    import duckdb
+
+    from quell_client.duckdb import register
+    pa, arrow, one = modules.pa, modules.arrow, fresh()
+    tenant, key = new_tenant(one)
+    law, gone = deploy_country_rule(one, tmp_path, "--tenant", tenant), address()
+    Api(one.node, key).suppress(gone)
+    asked = {**NEWS, "nodes": [one.node.http], "key": key}
+    options = {**asked, "attribute_columns": {"country": "Land", "age": "age"}}
+    rows = [((address(), "FR", 30), ("allow", None, None, None)),
+            ((f"Uwe <{address()}>", "DE", None), ("deny", None, law, "no_consent")),
+            ((address(), "FR", 7), ("deny", None, law, "too_young")),
+            ((address(), None, 30), ("later", None, law, "missing_attribute:country")),
+            ((gone, "DE", 30), ("deny", "unsubscribe", None, None)),
+            ((None, "FR", 30), ("deny", "invalid", None, None))] * 1_700
+    table = pa.table(list(zip(*(cells for cells, _ in rows))), names=["email", "land", "age"])
+    expected = [result for _, result in rows]
+    encoded = table.set_column(1, "land", table["land"].cast(pa.string_view()).dictionary_encode())
+    found = arrow.with_decisions(encoded, "email", explain=True, **options)
+    assert found.column_names[5:] == ["quell_rule", "quell_rule_reason"]
+    assert [tuple(row.values())[3:] for row in found.to_pylist()] == expected
+    few = table.slice(0, 12)
+    assert arrow.with_decisions(few, "email", **options).column_names[3:] == [
+        "quell_decision", "quell_reason"]
+    shared = arrow.with_decisions(few, "email", explain=True, attributes={"country": "DE"}, **asked)
+    assert shared["quell_rule_reason"].to_pylist()[:4] == ["no_consent"] * 4
+    for given in (options, asked):
+        with pytest.raises(QuellError, match=f"rule {law}: missing_attribute:country"):
+            arrow.allowed(few, "email", **given)
+    for more, error, cause in (
+            ({"attribute_columns": ["contry"]}, ValueError, "0 columns are named `contry`"),
+            ({"attribute_columns": "land"}, TypeError, "put it into a list"),
+            ({"attribute_columns": {"Land": "land"}}, QuellError, "a-z"),
+            ({"attributes": {"country": "DE"}}, ValueError, "in both"),
+            ({"key": one.api_key[:-4] + "AAAA"}, QuellError, "401")):
+        with pytest.raises(error, match=cause):
+            arrow.with_decisions(few, "email", **{**options, **more})
+    modules.parquet.write_table(few, tmp_path / "in")
+    assert arrow.filter_parquet(
+        tmp_path / "in", tmp_path / "out", "email", explain=True, drop_later=True, **options) == {
+            "allow": 2, "unsubscribe": 2, "invalid": 2, f"rule {law}: no_consent": 2,
+            f"rule {law}: too_young": 2, f"rule {law}: missing_attribute:country": 2}
+    connection = duckdb.connect()
+    register(connection, explain=True, drop_later=True, **options)
+    cells = "email, land, age::VARCHAR"
+    found = connection.from_arrow(few).select(
+        f"quell_explain({cells}), quell_allowed({cells}), quell_decision({cells})").fetchall()
+    assert [(tuple(why.values()), *rest) for why, *rest in found] == [
+        (result, result[0] == "allow", result[0]) for result in expected[:12]]
