@@ -97,8 +97,8 @@ for name in globals library crypto testing; do
     esbuild $own/library/$name.ts --bundle --format=esm --target=es2021 --minify-whitespace \
         --minify-syntax --log-level=warning "--outfile=$work/$name.js"
 done
-sed -n '/"""/,/"""/{/"""/d;s/^ *//;p}' Sources/FunctionKit/ZoneTable.swift |
-    sed -e ':join' -e '/\\$/{N;s/\\\n//;b join' -e '}' >"$work/zones.txt"
+sed -n '/"""/,/"""/{/"""/d;/^$/d;s/^ *//;p}' Sources/FunctionKit/ZoneTable.swift |
+    sed -e ':join' -e '/\\$/{N;s/\\\n//;b join' -e '}' | split -l 1 -d -a 1 - "$work/zones"
 for name in engine check natives platform tables; do
     "$bin/clang" "${flags[@]}" -std=gnu23 -Wall -Werror -isystem "$work" "--embed-dir=$work" \
         -DSTACK_BYTES=$stack_bytes -c $own/$name.c -o "$work/$name.o"

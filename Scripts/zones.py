@@ -1,18 +1,22 @@
 #!/usr/bin/env python3
-"""Writes the time zone table of FunctionKit from the system's own (Debian: tzdata).
+"""Writes the time zone table of FunctionKit from the `tzdata` pin in Tests/requirements.txt.
 
     Scripts/zones.py > Sources/FunctionKit/ZoneTable.swift
 
 A guest has no files, so the rules that hold from now on travel in its module: minutes east of UTC,
-and where clocks change, by how much and when. Tests/FunctionKitTests holds them against the
-system's.
+and where clocks change, by how much and when. Tests/Conformance/Functions/test_time_zones.py
+compares them with Python's reading of the same release.
 """
 
 import pathlib
 import re
+import sys
 import textwrap
 
-ZONES = pathlib.Path("/usr/share/zoneinfo")
+BUILT = pathlib.Path(__file__).resolve().parents[1] / ".build" / "python"
+ZONES = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else BUILT / "tzdata") / "zoneinfo"
+AREAS = ["Africa/", "America/", "Antarctica/", "Asia/", "Atlantic/", "Australia/", "Etc/",
+         "Europe/", "Indian/", "Pacific/"]
 NAME = r"(?:<[^>]+>|[A-Za-z]{3,})"
 TIME = r"([+-]?\d+(?::\d+)?)"
 
@@ -42,33 +46,49 @@ def rule(name):
     return ",".join(map(str, words))
 
 
+def key(name: str) -> str:
+    """The name with one character in place of its area."""
+    at, area = next(pair for pair in enumerate([*AREAS, ""]) if name.startswith(pair[1]))
+    return chr(ord("0") + at) + name[len(area):]
+
+
+def literal(name: str, comment: str, words: list[str]) -> str:
+    """A Swift property with words between blanks, and a line feed after the last."""
+    lines = textwrap.wrap(" ".join(words), 88, break_on_hyphens=False)
+    text = " \\\n".join(f"        {line}" for line in lines)
+    return (f'    /// {comment}\n    static var {name}: StaticString {{\n'
+            f'        """\n{text}\n\n        """\n    }}')
+
+
 def main():
     """Prints the file."""
     release = (ZONES / "tzdata.zi").read_text().split("\n", 1)[0].split()[-1]
-    lines = (ZONES / "zone.tab").read_text().splitlines()
-    names = sorted(line.split("\t")[2] for line in lines if not line.startswith("#"))
-    rules = {}
-    for name in ["UTC", *names]:
-        rules.setdefault(rule(name), []).append(name)
+    names = sorted((ZONES.parent / "zones").read_text().split(), key=key)
+    starts, size, places = {}, 0, []
+    for name in names:
+        words = rule(name)
+        if words not in starts:
+            starts[words], size = size, size + len(words) + 1
+        high, low = divmod(starts[words], 26)
+        places.append(key(name) + chr(ord("0") + high) + chr(ord("A") + low))
+    assert size <= 43 * 26, "the first character of an offset would pass `Z`"
+    properties = "\n\n".join([
+        literal("areas", "The beginnings of names that a place abbreviates.", AREAS),
+        literal("rules", "Each rule once.", list(starts)),
+        literal("places", "Every name, sorted by its abbreviated bytes.", places)])
     print(f"""\
 // Written by Scripts/zones.py from the IANA time zone database, {release}: do not edit.
 //
-//     minutes east of UTC [, shift, change, change] NAME...
+//     rule    minutes east of UTC [, shift, change, change]
+//     place   "0" + the area's number (10 without one) | the rest of the name | the rule's offset
 //
 // A change is month, week, weekday and minute. The clock is shifted from the first one of a year
-// to the second. Week 5 is the last of its month, weekday 0 is Sunday.
+// to the second. Week 5 is the last of its month, weekday 0 is Sunday. An offset in `rules` has two
+// characters: "0" + offset / 26, and "A" + offset % 26.
 
 extension Zone {{
-    /// A rule a line, with all places where it holds.
-    static var table: StaticString {{
-        \"\"\"""")
-    for words, places in rules.items():
-        text = textwrap.wrap(f"{words} {' '.join(places)}", 88, break_on_hyphens=False)
-        print(" \\\n".join(f"        {line}" for line in text))
-    print('''\
-        """
-    }
-}''')
+{properties}
+}}""")
 
 
 if __name__ == "__main__":

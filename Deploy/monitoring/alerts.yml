@@ -772,6 +772,16 @@ groups:
             `quell fn logs NAME`; then deploy a fix, or run `quell fn rollback NAME` if the previous
             version has the rules and event types that you need.
 
+      - alert: QuellAttributeMissing
+        expr: increase(quell_function_denied_total{reason=~"missing_attribute:.+"}[10m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.function }} postpones mail: {{ $labels.reason }}'
+          description: >-
+            A rule requires an attribute that some checks do not pass, and postpones that mail at
+            every attempt. RESP and Postfix's policy service and tables cannot pass any. First:
+            `quell doctor`; then pass the attribute, or remove it from the rule's `requires`.
+
       - alert: QuellEventsUnread
         expr: increase(quell_function_events_total{outcome="unread"}[10m]) > 0
         labels: {severity: ticket}

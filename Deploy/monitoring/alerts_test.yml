@@ -366,6 +366,12 @@ tests:
     input_series:
       - {series: 'quell_function_failures_total{instance="n1", cause="trap"}', values: '0 0 1x30'}
       - {series: 'quell_function_failures_total{instance="n2", cause="trap"}', values: '7x30'}
+      - series: 'quell_function_denied_total{instance="n1", reason="no_consent"}'
+        values: '0 0 1x30'
+      - series: 'quell_function_denied_total{instance="n2", reason="missing_attribute:country"}'
+        values: '0 0 1x30'
+      - series: 'quell_function_denied_total{instance="n3", reason="missing_attribute:country"}'
+        values: '7x30'
       - {series: 'quell_function_postponed_total{instance="n1"}', values: '7x30'}
       - {series: 'quell_function_postponed_total{instance="n2"}', values: '0 0 1x30'}
       - {series: 'quell_function_events_total{instance="n1", outcome="unread"}', values: '3x30'}
@@ -400,6 +406,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuellFunctionFails", instance="n1"}', value: 1}
           - {labels: '{alertname="QuellFunctionPostpones", instance="n2"}', value: 1}
+          - {labels: '{alertname="QuellAttributeMissing", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellEventsNotStored", instance="n1"}', value: 1}
           - {labels: '{alertname="QuellKeyExpires"}', value: 1}
           - {labels: '{alertname="QuellEventsUnread", instance="n3"}', value: 1}

@@ -219,7 +219,7 @@ package final class AdminService: HTTPService {
         case .finalize: return try finalize(call, by: admin, exchange)
         case .repair: return try repair(call, exchange)
         case .functions, .publish, .activate, .rollback, .canary, .shadow, .promote, .probe,
-            .cacheLogs:
+            .cacheLogs, .planFunction:
             return try serve(route, call, for: FunctionAsker(admin), exchange, into: &answer)
         case .remove: return try removeFunction(call, by: admin, exchange)
         case .ban: return try banFunction(call, by: admin, exchange)
@@ -323,6 +323,7 @@ package final class AdminService: HTTPService {
         case .shadow: return try tryFunction(call, .shadow, by: asker, exchange)
         case .promote: return try promoteFunction(call, by: asker, exchange)
         case .cacheLogs: return try cacheLogs(call, by: asker, exchange)
+        case .planFunction: try planFunction(call, by: asker, into: &answer)
         case .probe: return try probeFunction(call, by: asker, exchange)
         default: throw Refused.noAdminPath
         }

@@ -145,6 +145,18 @@ public struct Artifact: Sendable {
         try manifest.check()
     }
 
+    /// Gives it another name than its function.yaml does, which changes its digest.
+    public mutating func rename(to local: String) throws(LoadError) {
+        let name: FunctionName = FunctionName(manifest.spec.name)
+        guard name.local != local else { return }
+        guard signatures.isEmpty else { throw .artifact("it is already signed") }
+        guard Manifest.isName(local) else {
+            throw .artifact("use 1 to 32 of a-z 0-9 -, a letter first")
+        }
+        manifest.spec.name = FunctionName(tenant: name.tenant, local: local).text
+        try manifest.check()
+    }
+
     /// Adds a signature.
     public mutating func sign(_ deployer: DeployerKey) throws(LoadError) {
         signatures.append(try deployer.signature(over: Artifact.message(digest)))

@@ -129,6 +129,12 @@ public enum CallerProof: Equatable, Sendable {
         }
     }
 
+    /// All secrets that verifying it takes.
+    public var secrets: [String] {
+        if case .sns(let topics, let certificate) = self { return [topics, certificate] }
+        return secret.map { [$0] } ?? []
+    }
+
     /// Headers without which a request does not bring this signature.
     public var signingHeaders: [String] {
         switch self {

@@ -142,7 +142,22 @@ import Glibc
             // The JavaScript engine imports all of them, and is told which it may call.
             for capability in Capability.allCases
             where spec.capabilities.contains(capability) || module.runsScripts {
-                unsafe try Linkage.define(capability, in: linker, host)
+                unsafe try Linkage.define(
+                    capability.rawValue,
+                    parametersCount: capability.parametersCount,
+                    Linkage.callback(of: capability),
+                    in: linker,
+                    host
+                )
+            }
+            if module.runsScripts {
+                unsafe try Linkage.define(
+                    "canonical_address",
+                    parametersCount: 4,
+                    { env, caller, values, _ in unsafe canonicalAddress(env, caller, values) },
+                    in: linker,
+                    host
+                )
             }
             if let failed = unsafe wasmtime_linker_instantiate_pre(
                 linker,
@@ -198,11 +213,13 @@ import Glibc
     }
 
     private static func define(
-        _ capability: Capability,
+        _ name: String,
+        parametersCount: Int,
+        _ callback: wasmtime_func_unchecked_callback_t,
         in linker: OpaquePointer,
         _ host: HostContext
     ) throws(LoadError) {
-        let type = unsafe functionType(parametersCount: capability.parametersCount)
+        let type = unsafe functionType(parametersCount: parametersCount)
         defer { unsafe wasm_functype_delete(type) }
         // The linker dies before the context: both belong to one Linkage.
         let env = unsafe Unmanaged.passUnretained(host).toOpaque()
@@ -210,10 +227,10 @@ import Glibc
             linker,
             "quell1",
             6,
-            capability.rawValue,
-            capability.rawValue.utf8.count,
+            name,
+            name.utf8.count,
             type,
-            callback(of: capability),
+            callback,
             env,
             nil
         )

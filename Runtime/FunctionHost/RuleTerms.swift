@@ -70,6 +70,12 @@ public struct RuleTerms: Equatable, Sendable {
         return found.map { DenialReason(index: DenialReason.builtInNames.count + codes.count + $0) }
     }
 
+    /// The attribute that a reason of `missing(in:)` is about; nil for any other reason.
+    public func attribute(missingFor reason: DenialReason) -> String? {
+        let at: Int = reason.index - DenialReason.builtInNames.count - codes.count
+        return requires.indices.contains(at) ? requires[at] : nil
+    }
+
     private var sees: [String] {
         RuleTerms.contextWords.filter { contextFlags & $0.flag != 0 }.map(\.word)
     }

@@ -24,13 +24,14 @@ struct Script: Sendable {
     private let reportAddress: Int
     private let lines: SourceLines
 
-    /// Evaluates the top level of a bundle.
+    /// Evaluates the top level of a bundle; `testFlags` are what a test's `message()` shows.
     init(
         _ bundle: [UInt8],
         _ engine: CompiledModule,
         _ spec: FunctionSpec,
         kind: Int32,
-        tables: [LookupTable]
+        tables: [LookupTable],
+        testFlags: UInt8 = 0
     ) throws(LoadError) {
         let (source, lines) = SourceLines.split(bundle)
         let linkage = try Linkage(engine, spec, LogRing(), tables: tables)
@@ -39,7 +40,7 @@ struct Script: Sendable {
         calls.bump()
         let loaded: Loaded
         do throws(CallFailure) {
-            loaded = try Loaded(source, linkage, spec, kind: kind)
+            loaded = try Loaded(source, linkage, spec, kind: kind, testFlags: testFlags)
         } catch {
             let why = error == .deadline ? "it does not finish in time" : error.word
             throw .script("the top level of the script failed: \(why)")
@@ -69,7 +70,8 @@ struct Script: Sendable {
             _ source: ArraySlice<UInt8>,
             _ linkage: Linkage,
             _ spec: FunctionSpec,
-            kind: Int32
+            kind: Int32,
+            testFlags: UInt8
         ) throws(CallFailure) {
             let limits = CallLimits(spec).lasting(millis: Limits.scriptLoadMillis)
             let instance = try Instance(linkage, limits)
@@ -79,6 +81,9 @@ struct Script: Sendable {
             guard place > 0, instance.write(source, at: place) else {
                 report = Array("InternalError\nout of memory\n".utf8)
                 return
+            }
+            if testFlags != 0 {
+                _ = try instance.number("quell_test_flags", limits, [Int32(testFlags)])
             }
             let mayLog: Int32 = spec.capabilities.contains(.log) ? 1 : 0
             let hasCrypto: Int32 = spec.capabilities.contains(.hmac) ? 1 : 0

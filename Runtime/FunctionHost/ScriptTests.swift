@@ -12,6 +12,7 @@ extension Workshop {
         of bundle: [UInt8],
         memoryPages: Int,
         tables: [LookupTable],
+        for manifest: Manifest,
         log: (String) -> Void
     ) throws(LoadError) -> [SmokeOutcome] {
         let spec = FunctionSpec(
@@ -27,6 +28,7 @@ extension Workshop {
             capabilities: Capability.used(by: bundle, isScript: true).union([.log])
         )
         let engine = try scriptEngine()
+        let flags: UInt8 = manifest.kind == .check ? manifest.grants.seesFlags : .max
         let version = try FunctionVersion(
             engine,
             spec,
@@ -34,7 +36,7 @@ extension Workshop {
             smoke: [],
             methods: [],
             failure: .closed,
-            script: try Script(bundle, engine, spec, kind: Script.testKind, tables: tables),
+            script: try Script(bundle, engine, spec, kind: Script.testKind, tables: tables, testFlags: flags),
             tables: tables
         )
         let guest = try Guest(version, deadlineMillis: Limits.scriptLoadMillis)

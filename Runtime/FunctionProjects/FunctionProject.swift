@@ -64,6 +64,14 @@ public struct PackedFunction: Sendable {
     public var bytesCount: Int { artifact.bytesCount }
     /// Its identity in hexadecimal digits.
     public var digest: String { hexText(artifact.digest) }
+    /// Its name in the cluster.
+    package var name: String { artifact.manifest.spec.name }
+    /// Whether it is of kind `check`.
+    package var isRule: Bool { artifact.manifest.kind == .check }
+    /// Its manifest as it is signed.
+    package var manifestText: String {
+        String(decoding: artifact.manifest.canonical, as: UTF8.self)
+    }
     /// Somebody vouches for it.
     public var isSigned: Bool { !artifact.signatures.isEmpty }
 
@@ -110,6 +118,14 @@ public struct PackedFunction: Sendable {
                 throw .configuration("--tenant \(tenant) cannot apply to this function: \(why)")
             }
             throw .configuration("--tenant \(tenant): \(error.description)")
+        }
+    }
+
+    /// Replaces the name in its function.yaml; it has another digest from then on.
+    package mutating func rename(to name: String) throws(NodeFailure) {
+        do throws(LoadError) { try artifact.rename(to: name) } catch {
+            if case .artifact(let why) = error { throw .configuration("--name \(name): \(why)") }
+            throw .configuration("--name \(name): \(error.description)")
         }
     }
 
@@ -243,9 +259,11 @@ public struct FunctionProject {
         _ wasm: [UInt8],
         message: String? = nil,
         tenant: String? = nil,
+        name: String? = nil,
         deployerKey: [UInt8]?
     ) throws(NodeFailure) -> PackedFunction {
         var packed = PackedFunction(try artifact(wasm))
+        if let name { try packed.rename(to: name) }
         if let tenant { try packed.assign(to: tenant) }
         if let message { try packed.say(message) }
         if let deployerKey { try packed.sign(deployerKey) }
@@ -366,7 +384,8 @@ public struct FunctionProject {
             let outcomes = try workshop.testOutcomes(
                 of: bundle,
                 memoryPages: memoryPages,
-                tables: tables
+                tables: tables,
+                for: file.manifest
             ) {
                 note("\(path): \($0)")
             }

@@ -20,6 +20,7 @@ extension PackedFunction {
         _ name: String,
         message: String?,
         tenant: String?,
+        as newName: String?,
         deployerKey: [UInt8]
     ) throws(Failure) -> PackedFunction {
         let shim: String = try FunctionKitSources.find().shim
@@ -37,7 +38,13 @@ extension PackedFunction {
         let wasm: [UInt8] = try Files.read(path, limitBytes: Toolchain.moduleBytes)
         do throws(NodeFailure) {
             return try FunctionProject(folder: folder)
-                .packed(wasm, message: message, tenant: tenant, deployerKey: deployerKey)
+                .packed(
+                    wasm,
+                    message: message,
+                    tenant: tenant,
+                    name: newName,
+                    deployerKey: deployerKey
+                )
         } catch { throw Failure(.configuration, error.description) }
     }
 }

@@ -169,6 +169,10 @@ static bool needs_library(void) {
     return false;
 }
 
+/* For `quell:test`: the flags of the requests that the function under test would get. */
+static int test_flags;
+int EXPORT(quell_test_flags)(int flags) { return test_flags = flags; }
+
 static JSValue load(int kind, bool has_crypto) {
     JSValue global = JS_GetGlobalObject(context);
     /* The library takes this object, deletes the global, and adds its entry points. */
@@ -189,6 +193,7 @@ static JSValue load(int kind, bool has_crypto) {
     }
     if (kind == TEST) {
         size_t count = sizeof testing_source - 1;
+        JS_SetPropertyStr(context, natives, "testFlags", JS_NewInt32(context, test_flags));
         JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
         exports = evaluate(compile(testing_source, count, "quell:test", JS_STRIP_DEBUG));
         if (JS_IsException(exports)) return exports;

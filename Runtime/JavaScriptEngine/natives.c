@@ -9,11 +9,18 @@
 IMPORT(log)(int, const char *, int);
 IMPORT(digest)(int, const uint8_t *, int, uint8_t *);
 IMPORT(hmac)(int, const uint8_t *, int, const uint8_t *, int, uint8_t *);
+IMPORT(canonical_address)(const uint8_t *, int, uint8_t *, int);
 IMPORT(classify_bounce)(const uint8_t *, int, const uint8_t *, int, const uint8_t *, int);
 
-/* The table of Sources/FunctionKit/ZoneTable.swift: on each line a rule, then its zones. */
-static const char zones[] = {
-#embed "zones.txt"
+/* The three texts of Sources/FunctionKit/ZoneTable.swift, which explains them. */
+static const char zone_areas[] = {
+#embed "zones0"
+    , 0};
+static const char zone_rules[] = {
+#embed "zones1"
+    , 0};
+static const char zone_places[] = {
+#embed "zones2"
     , 0};
 
 #define NATIVE(name) \
@@ -123,21 +130,39 @@ NATIVE(write_log) {
     return JS_UNDEFINED;
 }
 
+/* Finds a name by binary search; returns its rule, or NULL. */
+static const char *find_zone(const char *name, size_t length) {
+    int mark = '0';
+    for (const char *area = zone_areas; *area; mark++) {
+        size_t width = strcspn(area, " \n");
+        if (width <= length && memcmp(area, name, width) == 0) {
+            name += width;
+            length -= width;
+            break;
+        }
+        area += width + 1;
+    }
+    for (const char *low = zone_places, *high = low + sizeof zone_places - 1; low < high;) {
+        const char *place = low + (high - low) / 2;
+        while (place > low && place[-1] > ' ') place--;
+        size_t width = strcspn(place, " \n") - 3;
+        int order = mark - place[0];
+        if (!order) order = memcmp(name, place + 1, length < width ? length : width);
+        if (!order) order = (length > width) - (length < width);
+        if (!order) return zone_rules + (place[width + 1] - '0') * 26 + place[width + 2] - 'A';
+        if (order < 0) high = place;
+        else low = place + width + 4;
+    }
+    return NULL;
+}
+
 /* zoneRule(name): the numbers of the zone's rule as text, or undefined. */
 NATIVE(zone_rule) {
     size_t length;
     const char *name = JS_ToCStringLen(context, &length, arguments[0]);
     if (!name) return JS_EXCEPTION;
-    JSValue rule = JS_UNDEFINED;
-    for (const char *word = zones, *line = zones; *word;) {
-        size_t width = strcspn(word, " \n");
-        if (word != line && width == length && memcmp(word, name, length) == 0) {
-            rule = JS_NewStringLen(context, line, strcspn(line, " "));
-            break;
-        }
-        word += width + 1;
-        if (word[-1] == '\n') line = word;
-    }
+    const char *found = find_zone(name, length);
+    JSValue rule = found ? JS_NewStringLen(context, found, strcspn(found, " \n")) : JS_UNDEFINED;
     JS_FreeCString(context, name);
     return rule;
 }
@@ -183,11 +208,22 @@ NATIVE(classify_bounce) {
         texts[0], lengths[0], texts[1], lengths[1], texts[2], lengths[2]));
 }
 
+/* canonicalAddress(bytes): the address as a node passes it to a rule, or undefined. */
+NATIVE(canonical_address) {
+    size_t length;
+    const uint8_t *bytes = view(context, arguments[0], &length);
+    if (!bytes) return JS_EXCEPTION;
+    uint8_t result[512];
+    int written = host_canonical_address(bytes, length, result, sizeof result);
+    return written < 0 ? JS_UNDEFINED : JS_NewStringLen(context, (const char *)result, written);
+}
+
 JSValue make_natives(JSContext *context) {
     static const struct {
         const char *name;
         JSCFunction *function;
     } all[] = {{"decode", decode}, {"encode", encode}, {"log", write_log},
+               {"canonicalAddress", canonical_address},
                {"zoneRule", zone_rule}, {"random", next_random}, {"hash", hash},
                {"classifyBounce", classify_bounce}, {"escapeHTML", escape_html},
                {"tableMethod", table_method}};

@@ -244,7 +244,7 @@ declare module "quell:test" {
     throws(body: () => unknown, expected?: RegExp | (new (...values: never[]) => unknown)): void;
   };
 
-  /** A marketing message to ada@example.com, with these changes. */
+  /** A marketing message to ada@example.com with these changes, as a node would pass it. */
   export function message(
     changes?: Partial<Omit<Message, "address">> & { address?: string }): Message;
 

@@ -167,7 +167,7 @@ package enum AdminRoute: RouteTable {
     case releases, finalize
     case repairProgress, repair
     case functions, publish, activate, rollback, canary, shadow, promote, ban, probe, remove
-    case cacheLogs
+    case cacheLogs, planFunction
     case prefixes, addPrefix, endPrefix
     case deployers, addDeployer, endDeployer
     case tenants, addTenant, endTenant, optOutTotals
@@ -228,6 +228,7 @@ package enum AdminRoute: RouteTable {
         case .repair: Route("/v1/repair", .post, .admin)
         case .functions: Route("/v1/functions", [.get, .head], .deploying)
         case .publish: Route("/v1/functions", .post, .deployer)
+        case .planFunction: Route("/v1/functions/plan", .post, .deploying)
         case .activate: Route("/v1/functions/activate", .post, .deploying)
         case .rollback: Route("/v1/functions/rollback", .post, .deploying)
         case .remove: Route("/v1/functions", .delete, .admin)

@@ -11,12 +11,16 @@ extension Config {
 
     /// The profile, without the question about backups, which has to look at the disks.
     package var profile: NodeProfile {
-        NodeProfile(
+        var profile: NodeProfile = NodeProfile(
             name: name,
             publicURL: publicURL,
             isAdminExposed: isAdminOpen,
             hasBackupsOnDataDisk: false
         )
+        if address(of: .resp) != nil { profile.limitations.insert(.resp) }
+        if address(of: .policy) != nil { profile.limitations.insert(.postfix) }
+        if isCache { profile.limitations.insert(.cacheNode) }
+        return profile
     }
 
     /// Whether one failed disk would take the data and all scheduled backups with it.

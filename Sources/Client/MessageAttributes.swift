@@ -24,6 +24,11 @@ public struct MessageAttributes: Sendable {
         each == nil ? ClientLimits.batchAddressesCount : ClientLimits.batchAddressesCount / 20
     }
 
+    /// The shared ones, and these for each address.
+    package func adding(each: [[String: String]]) -> MessageAttributes {
+        MessageAttributes(shared, each: each)
+    }
+
     /// Those of the addresses at some positions.
     public func picking(_ positions: some Sequence<Int>) -> MessageAttributes {
         MessageAttributes(shared, each: each.map { all in positions.map { all[$0] } })

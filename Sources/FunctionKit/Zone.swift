@@ -1,8 +1,8 @@
 // What clocks show somewhere, for rules such as "nothing between 21:00 and 8:00 in Berlin".
 //
-// A guest has no clock and no files: the time comes with the request, and the rules of 418 places
-// lie in ZoneTable.swift, 9 KB that only a handler which names one carries along. They are today's:
-// when a country changes its clocks, build with a newer kit. Casablanca has no Ramadan here.
+// A guest has no clock and no files: the time comes with the request, and the rules of all IANA
+// names lie in ZoneTable.swift, 9 KB that only a handler which names one carries along. They are
+// today's: when a country changes its clocks, build with a newer kit.
 
 /// The clock of a place.
 public struct Zone: Sendable {
@@ -24,19 +24,11 @@ public struct Zone: Sendable {
 
     /// The same for a name from outside; nil for one that is not there.
     public init?(named name: [UInt8]) {
-        let isFound = Zone.table.withUTF8Buffer { text in
-            var at = 0
-            while at < text.count {
-                unsafe read(text, &at)
-                while at < text.count, unsafe text[at] != 0x0a {
-                    at += 1
-                    if unsafe Zone.takes(name, text, &at) { return true }
-                }
-                at += 1
-            }
-            return false
+        guard let start = Zone.ruleOffset(of: name) else { return nil }
+        Zone.rules.withUTF8Buffer { text in
+            var at = start
+            unsafe read(text, &at)
         }
-        guard isFound, !name.isEmpty else { return nil }
     }
 
     /// What the clock shows at a time.
@@ -107,7 +99,7 @@ public struct Zone: Sendable {
     private mutating func read(_ text: UnsafeBufferPointer<UInt8>, _ at: inout Int) {
         rule = InlineArray(repeating: 0)
         var (place, isNegative) = (0, false)
-        while unsafe text[at] != 0x20 {
+        while unsafe text[at] > 0x20 {
             let letter = unsafe text[at]
             at += 1
             if letter == 0x2d {
@@ -121,21 +113,49 @@ public struct Zone: Sendable {
         }
     }
 
-    /// Steps over a name; true if it is the one.
-    private static func takes(
-        _ name: [UInt8],
-        _ text: UnsafeBufferPointer<UInt8>,
-        _ at: inout Int
-    ) -> Bool {
-        var count = 0
-        var isSame = true
-        while at < text.count, unsafe text[at] > 0x20 {
-            let letter = unsafe text[at]
-            if count >= name.count || name[count] != letter { isSame = false }
-            count += 1
-            at += 1
+    /// Finds a name by binary search, without allocating.
+    private static func ruleOffset(of name: [UInt8]) -> Int? {
+        let (mark, skipped): (Int, Int) = area(of: name)
+        return places.withUTF8Buffer { (text: UnsafeBufferPointer<UInt8>) -> Int? in
+            var (low, high): (Int, Int) = (0, text.count)
+            while low < high {
+                var start: Int = (low + high) / 2
+                while start > low, unsafe text[start - 1] > 0x20 { start -= 1 }
+                var end: Int = start
+                while unsafe text[end] > 0x20 { end += 1 }
+                var order: Int = unsafe mark - Int(text[start])
+                var (own, other): (Int, Int) = (skipped, start + 1)
+                while order == 0, own < name.count || other < end - 2 {
+                    let letter: Int = unsafe other < end - 2 ? Int(text[other]) : -1
+                    order = (own < name.count ? Int(name[own]) : -1) - letter
+                    (own, other) = (own + 1, other + 1)
+                }
+                if order == 0 {
+                    return unsafe Int(text[end - 2] - 0x30) * 26 + Int(text[end - 1] - 0x41)
+                }
+                if order < 0 { high = start } else { low = end + 1 }
+            }
+            return nil
         }
-        return isSame && count == name.count
+    }
+
+    /// The character that stands for the area of a name, and how many bytes it replaces.
+    private static func area(of name: [UInt8]) -> (mark: Int, length: Int) {
+        areas.withUTF8Buffer { (text: UnsafeBufferPointer<UInt8>) -> (Int, Int) in
+            var (mark, length, isSame): (Int, Int, Bool) = (0x30, 0, true)
+            for at in 0..<text.count {
+                let letter: UInt8 = unsafe text[at]
+                if letter > 0x20 {
+                    if length >= name.count || name[length] != letter { isSame = false }
+                    length += 1
+                } else if isSame {
+                    return (mark, length)
+                } else {
+                    (mark, length, isSame) = (mark + 1, 0, true)
+                }
+            }
+            return (mark, 0)
+        }
     }
 }
 

@@ -1,139 +1,132 @@
-// Written by Scripts/zones.py from the IANA time zone database, 2025b: do not edit.
+// Written by Scripts/zones.py from the IANA time zone database, 2026f: do not edit.
 //
-//     minutes east of UTC [, shift, change, change] NAME...
+//     rule    minutes east of UTC [, shift, change, change]
+//     place   "0" + the area's number (10 without one) | the rest of the name | the rule's offset
 //
 // A change is month, week, weekday and minute. The clock is shifted from the first one of a year
-// to the second. Week 5 is the last of its month, weekday 0 is Sunday.
+// to the second. Week 5 is the last of its month, weekday 0 is Sunday. An offset in `rules` has two
+// characters: "0" + offset / 26, and "A" + offset % 26.
 
 extension Zone {
-    /// A rule a line, with all places where it holds.
-    static var table: StaticString {
+    /// The beginnings of names that a place abbreviates.
+    static var areas: StaticString {
         """
-        0 UTC Africa/Abidjan Africa/Accra Africa/Bamako Africa/Banjul Africa/Bissau \
-        Africa/Conakry Africa/Dakar Africa/Freetown Africa/Lome Africa/Monrovia \
-        Africa/Nouakchott Africa/Ouagadougou Africa/Sao_Tome America/Danmarkshavn \
-        Atlantic/Reykjavik Atlantic/St_Helena
-        180 Africa/Addis_Ababa Africa/Asmara Africa/Dar_es_Salaam Africa/Djibouti Africa/Kampala \
-        Africa/Mogadishu Africa/Nairobi Antarctica/Syowa Asia/Aden Asia/Amman Asia/Baghdad \
-        Asia/Bahrain Asia/Damascus Asia/Kuwait Asia/Qatar Asia/Riyadh Europe/Istanbul \
-        Europe/Kirov Europe/Minsk Europe/Moscow Europe/Simferopol Europe/Volgograd \
-        Indian/Antananarivo Indian/Comoro Indian/Mayotte
-        60 Africa/Algiers Africa/Bangui Africa/Brazzaville Africa/Casablanca Africa/Douala \
-        Africa/El_Aaiun Africa/Kinshasa Africa/Lagos Africa/Libreville Africa/Luanda \
-        Africa/Malabo Africa/Ndjamena Africa/Niamey Africa/Porto-Novo Africa/Tunis
-        120 Africa/Blantyre Africa/Bujumbura Africa/Gaborone Africa/Harare Africa/Johannesburg \
-        Africa/Juba Africa/Khartoum Africa/Kigali Africa/Lubumbashi Africa/Lusaka Africa/Maputo \
-        Africa/Maseru Africa/Mbabane Africa/Tripoli Africa/Windhoek Europe/Kaliningrad
-        120,60,4,5,5,0,10,5,4,1440 Africa/Cairo
-        60,60,3,5,0,120,10,5,0,180 Africa/Ceuta Arctic/Longyearbyen Europe/Amsterdam \
-        Europe/Andorra Europe/Belgrade Europe/Berlin Europe/Bratislava Europe/Brussels \
-        Europe/Budapest Europe/Busingen Europe/Copenhagen Europe/Gibraltar Europe/Ljubljana \
-        Europe/Luxembourg Europe/Madrid Europe/Malta Europe/Monaco Europe/Oslo Europe/Paris \
-        Europe/Podgorica Europe/Prague Europe/Rome Europe/San_Marino Europe/Sarajevo \
-        Europe/Skopje Europe/Stockholm Europe/Tirane Europe/Vaduz Europe/Vatican Europe/Vienna \
-        Europe/Warsaw Europe/Zagreb Europe/Zurich
-        -600,60,3,2,0,120,11,1,0,120 America/Adak
-        -540,60,3,2,0,120,11,1,0,120 America/Anchorage America/Juneau America/Metlakatla \
-        America/Nome America/Sitka America/Yakutat
-        -240 America/Anguilla America/Antigua America/Aruba America/Barbados \
-        America/Blanc-Sablon America/Boa_Vista America/Campo_Grande America/Caracas \
-        America/Cuiaba America/Curacao America/Dominica America/Grenada America/Guadeloupe \
-        America/Guyana America/Kralendijk America/La_Paz America/Lower_Princes America/Manaus \
-        America/Marigot America/Martinique America/Montserrat America/Port_of_Spain \
-        America/Porto_Velho America/Puerto_Rico America/Santo_Domingo America/St_Barthelemy \
-        America/St_Kitts America/St_Lucia America/St_Thomas America/St_Vincent America/Tortola
-        -180 America/Araguaina America/Argentina/Buenos_Aires America/Argentina/Catamarca \
-        America/Argentina/Cordoba America/Argentina/Jujuy America/Argentina/La_Rioja \
-        America/Argentina/Mendoza America/Argentina/Rio_Gallegos America/Argentina/Salta \
-        America/Argentina/San_Juan America/Argentina/San_Luis America/Argentina/Tucuman \
-        America/Argentina/Ushuaia America/Asuncion America/Bahia America/Belem America/Cayenne \
-        America/Coyhaique America/Fortaleza America/Maceio America/Montevideo America/Paramaribo \
-        America/Punta_Arenas America/Recife America/Santarem America/Sao_Paulo Antarctica/Palmer \
-        Antarctica/Rothera Atlantic/Stanley
-        -300 America/Atikokan America/Bogota America/Cancun America/Cayman America/Eirunepe \
-        America/Guayaquil America/Jamaica America/Lima America/Panama America/Rio_Branco
-        -360 America/Bahia_Banderas America/Belize America/Chihuahua America/Costa_Rica \
-        America/El_Salvador America/Guatemala America/Managua America/Merida America/Mexico_City \
-        America/Monterrey America/Regina America/Swift_Current America/Tegucigalpa \
-        Pacific/Galapagos
-        -420,60,3,2,0,120,11,1,0,120 America/Boise America/Cambridge_Bay America/Ciudad_Juarez \
-        America/Denver America/Edmonton America/Inuvik
-        -360,60,3,2,0,120,11,1,0,120 America/Chicago America/Indiana/Knox \
-        America/Indiana/Tell_City America/Matamoros America/Menominee \
-        America/North_Dakota/Beulah America/North_Dakota/Center America/North_Dakota/New_Salem \
-        America/Ojinaga America/Rankin_Inlet America/Resolute America/Winnipeg
-        -420 America/Creston America/Dawson America/Dawson_Creek America/Fort_Nelson \
-        America/Hermosillo America/Mazatlan America/Phoenix America/Whitehorse
-        -300,60,3,2,0,120,11,1,0,120 America/Detroit America/Grand_Turk \
-        America/Indiana/Indianapolis America/Indiana/Marengo America/Indiana/Petersburg \
-        America/Indiana/Vevay America/Indiana/Vincennes America/Indiana/Winamac America/Iqaluit \
-        America/Kentucky/Louisville America/Kentucky/Monticello America/Nassau America/New_York \
-        America/Port-au-Prince America/Toronto
-        -240,60,3,2,0,120,11,1,0,120 America/Glace_Bay America/Goose_Bay America/Halifax \
-        America/Moncton America/Thule Atlantic/Bermuda
-        -300,60,3,2,0,0,11,1,0,60 America/Havana
-        -480,60,3,2,0,120,11,1,0,120 America/Los_Angeles America/Tijuana America/Vancouver
-        -180,60,3,2,0,120,11,1,0,120 America/Miquelon
-        -120 America/Noronha Atlantic/South_Georgia
-        -120,60,3,5,0,-60,10,5,0,0 America/Nuuk America/Scoresbysund
-        -240,60,9,1,6,1440,4,1,6,1440 America/Santiago
-        -210,60,3,2,0,120,11,1,0,120 America/St_Johns
-        480 Antarctica/Casey Asia/Brunei Asia/Hong_Kong Asia/Irkutsk Asia/Kuala_Lumpur \
-        Asia/Kuching Asia/Macau Asia/Makassar Asia/Manila Asia/Shanghai Asia/Singapore \
-        Asia/Taipei Asia/Ulaanbaatar Australia/Perth
-        420 Antarctica/Davis Asia/Bangkok Asia/Barnaul Asia/Ho_Chi_Minh Asia/Hovd Asia/Jakarta \
-        Asia/Krasnoyarsk Asia/Novokuznetsk Asia/Novosibirsk Asia/Phnom_Penh Asia/Pontianak \
-        Asia/Tomsk Asia/Vientiane Indian/Christmas
-        600 Antarctica/DumontDUrville Asia/Ust-Nera Asia/Vladivostok Australia/Brisbane \
-        Australia/Lindeman Pacific/Chuuk Pacific/Guam Pacific/Port_Moresby Pacific/Saipan
-        600,60,10,1,0,120,4,1,0,180 Antarctica/Macquarie Australia/Hobart Australia/Melbourne \
-        Australia/Sydney
-        300 Antarctica/Mawson Antarctica/Vostok Asia/Almaty Asia/Aqtau Asia/Aqtobe Asia/Ashgabat \
-        Asia/Atyrau Asia/Dushanbe Asia/Karachi Asia/Oral Asia/Qostanay Asia/Qyzylorda \
-        Asia/Samarkand Asia/Tashkent Asia/Yekaterinburg Indian/Kerguelen Indian/Maldives
-        720,60,9,5,0,120,4,1,0,180 Antarctica/McMurdo Pacific/Auckland
-        0,120,3,5,0,60,10,5,0,180 Antarctica/Troll
-        720 Asia/Anadyr Asia/Kamchatka Pacific/Fiji Pacific/Funafuti Pacific/Kwajalein \
-        Pacific/Majuro Pacific/Nauru Pacific/Tarawa Pacific/Wake Pacific/Wallis
-        240 Asia/Baku Asia/Dubai Asia/Muscat Asia/Tbilisi Asia/Yerevan Europe/Astrakhan \
-        Europe/Samara Europe/Saratov Europe/Ulyanovsk Indian/Mahe Indian/Mauritius \
-        Indian/Reunion
-        120,60,3,5,0,0,10,5,0,0 Asia/Beirut
-        360 Asia/Bishkek Asia/Dhaka Asia/Omsk Asia/Thimphu Asia/Urumqi Indian/Chagos
-        540 Asia/Chita Asia/Dili Asia/Jayapura Asia/Khandyga Asia/Pyongyang Asia/Seoul \
-        Asia/Tokyo Asia/Yakutsk Pacific/Palau
-        330 Asia/Colombo Asia/Kolkata
-        120,60,3,5,0,180,10,5,0,240 Asia/Famagusta Asia/Nicosia Europe/Athens Europe/Bucharest \
-        Europe/Helsinki Europe/Kyiv Europe/Mariehamn Europe/Riga Europe/Sofia Europe/Tallinn \
-        Europe/Vilnius
-        120,60,3,4,4,3000,10,4,4,3000 Asia/Gaza Asia/Hebron
-        120,60,3,4,4,1560,10,5,0,120 Asia/Jerusalem
-        270 Asia/Kabul
-        345 Asia/Kathmandu
-        660 Asia/Magadan Asia/Sakhalin Asia/Srednekolymsk Pacific/Bougainville Pacific/Efate \
-        Pacific/Guadalcanal Pacific/Kosrae Pacific/Noumea Pacific/Pohnpei
-        210 Asia/Tehran
-        390 Asia/Yangon Indian/Cocos
-        -60,60,3,5,0,0,10,5,0,60 Atlantic/Azores
-        0,60,3,5,0,60,10,5,0,120 Atlantic/Canary Atlantic/Faroe Atlantic/Madeira Europe/Guernsey \
-        Europe/Isle_of_Man Europe/Jersey Europe/Lisbon Europe/London
-        -60 Atlantic/Cape_Verde
-        570,60,10,1,0,120,4,1,0,180 Australia/Adelaide Australia/Broken_Hill
-        570 Australia/Darwin
-        525 Australia/Eucla
-        630,30,10,1,0,120,4,1,0,120 Australia/Lord_Howe
-        120,60,3,5,0,120,10,5,0,180 Europe/Chisinau
-        60,-60,10,5,0,120,3,5,0,60 Europe/Dublin
-        780 Pacific/Apia Pacific/Fakaofo Pacific/Kanton Pacific/Tongatapu
-        765,60,9,5,0,165,4,1,0,225 Pacific/Chatham
-        -360,60,9,1,6,1320,4,1,6,1320 Pacific/Easter
-        -540 Pacific/Gambier
-        -600 Pacific/Honolulu Pacific/Rarotonga Pacific/Tahiti
-        840 Pacific/Kiritimati
-        -570 Pacific/Marquesas
-        -660 Pacific/Midway Pacific/Niue Pacific/Pago_Pago
-        660,60,10,1,0,120,4,1,0,180 Pacific/Norfolk
-        -480 Pacific/Pitcairn
+        Africa/ America/ Antarctica/ Asia/ Atlantic/ Australia/ Etc/ Europe/ Indian/ Pacific/
+
+        """
+    }
+
+    /// Each rule once.
+    static var rules: StaticString {
+        """
+        0 180 60 120 120,60,4,5,5,0,10,5,4,1440 60,60,3,5,0,120,10,5,0,180 \
+        -600,60,3,2,0,120,11,1,0,120 -540,60,3,2,0,120,11,1,0,120 -240 -180 -300 -360 \
+        -420,60,3,2,0,120,11,1,0,120 -360,60,3,2,0,120,11,1,0,120 -420 \
+        -300,60,3,2,0,120,11,1,0,120 -480,60,3,2,0,120,11,1,0,120 -240,60,3,2,0,120,11,1,0,120 \
+        -120,60,3,5,0,-60,10,5,0,0 -300,60,3,2,0,0,11,1,0,60 -180,60,3,2,0,120,11,1,0,120 -120 \
+        -240,60,9,1,6,1440,4,1,6,1440 -210,60,3,2,0,120,11,1,0,120 480 420 600 \
+        600,60,10,1,0,120,4,1,0,180 300 720,60,9,5,0,120,4,1,0,180 0,120,3,5,0,60,10,5,0,180 720 \
+        240 120,60,3,5,0,0,10,5,0,0 360 330 540 120,60,3,5,0,180,10,5,0,240 \
+        120,60,3,4,4,3000,10,4,4,3000 120,60,3,4,4,1560,10,5,0,120 270 345 660 390 210 \
+        -60,60,3,5,0,0,10,5,0,60 0,60,3,5,0,60,10,5,0,120 -60 570,60,10,1,0,120,4,1,0,180 570 \
+        525 630,30,10,1,0,120,4,1,0,120 -600 -660 -720 -480 -540 780 840 \
+        60,-60,10,5,0,120,3,5,0,60 765,60,9,5,0,165,4,1,0,225 -360,60,9,1,6,1320,4,1,6,1320 -570 \
+        660,60,10,1,0,120,4,1,0,180
+
+        """
+    }
+
+    /// Every name, sorted by its abbreviated bytes.
+    static var places: StaticString {
+        """
+        0Abidjan0A 0Accra0A 0Addis_Ababa0C 0Algiers0G 0Asmara0C 0Asmera0C 0Bamako0A 0Bangui0G \
+        0Banjul0A 0Bissau0A 0Blantyre0J 0Brazzaville0G 0Bujumbura0J 0Cairo0N 0Casablanca0A \
+        0Ceuta1O 0Conakry0A 0Dakar0A 0Dar_es_Salaam0C 0Djibouti0C 0Douala0G 0El_Aaiun0A \
+        0Freetown0A 0Gaborone0J 0Harare0J 0Johannesburg0J 0Juba0J 0Kampala0C 0Khartoum0J \
+        0Kigali0J 0Kinshasa0G 0Lagos0G 0Libreville0G 0Lome0A 0Luanda0G 0Lubumbashi0J 0Lusaka0J \
+        0Malabo0G 0Maputo0J 0Maseru0J 0Mbabane0J 0Mogadishu0C 0Monrovia0A 0Nairobi0C 0Ndjamena0G \
+        0Niamey0G 0Nouakchott0A 0Ouagadougou0A 0Porto-Novo0G 0Sao_Tome0A 0Timbuktu0A 0Tripoli0J \
+        0Tunis0G 0Windhoek0J 1Adak2P 1Anchorage3S 1Anguilla4V 1Antigua4V 1Araguaina5A \
+        1Argentina/Buenos_Aires5A 1Argentina/Catamarca5A 1Argentina/ComodRivadavia5A \
+        1Argentina/Cordoba5A 1Argentina/Jujuy5A 1Argentina/La_Rioja5A 1Argentina/Mendoza5A \
+        1Argentina/Rio_Gallegos5A 1Argentina/Salta5A 1Argentina/San_Juan5A 1Argentina/San_Luis5A \
+        1Argentina/Tucuman5A 1Argentina/Ushuaia5A 1Aruba4V 1Asuncion5A 1Atikokan5F 1Atka2P \
+        1Bahia5A 1Bahia_Banderas5K 1Barbados4V 1Belem5A 1Belize5K 1Blanc-Sablon4V 1Boa_Vista4V \
+        1Bogota5F 1Boise5P 1Buenos_Aires5A 1Cambridge_Bay5P 1Campo_Grande4V 1Cancun5F 1Caracas4V \
+        1Catamarca5A 1Cayenne5A 1Cayman5F 1Chicago6S 1Chihuahua5K 1Ciudad_Juarez5P \
+        1Coral_Harbour5F 1Cordoba5A 1Costa_Rica5K 1Coyhaique5A 1Creston7V 1Cuiaba4V 1Curacao4V \
+        1Danmarkshavn0A 1Dawson7V 1Dawson_Creek7V 1Denver5P 1Detroit8A 1Dominica4V 1Edmonton5K \
+        1Eirunepe5F 1El_Salvador5K 1Ensenada9D 1Fort_Nelson7V 1Fort_Wayne8A 1Fortaleza5A \
+        1Glace_Bay:G 1Godthab;J 1Goose_Bay:G 1Grand_Turk8A 1Grenada4V 1Guadeloupe4V 1Guatemala5K \
+        1Guayaquil5F 1Guyana4V 1Halifax:G 1Havana<K 1Hermosillo7V 1Indiana/Indianapolis8A \
+        1Indiana/Knox6S 1Indiana/Marengo8A 1Indiana/Petersburg8A 1Indiana/Tell_City6S \
+        1Indiana/Vevay8A 1Indiana/Vincennes8A 1Indiana/Winamac8A 1Indianapolis8A 1Inuvik5K \
+        1Iqaluit8A 1Jamaica5F 1Jujuy5A 1Juneau3S 1Kentucky/Louisville8A 1Kentucky/Monticello8A \
+        1Knox_IN6S 1Kralendijk4V 1La_Paz4V 1Lima5F 1Los_Angeles9D 1Louisville8A 1Lower_Princes4V \
+        1Maceio5A 1Managua5K 1Manaus4V 1Marigot4V 1Martinique4V 1Matamoros6S 1Mazatlan7V \
+        1Mendoza5A 1Menominee6S 1Merida5K 1Metlakatla3S 1Mexico_City5K 1Miquelon=K 1Moncton:G \
+        1Monterrey5K 1Montevideo5A 1Montreal8A 1Montserrat4V 1Nassau8A 1New_York8A 1Nipigon8A \
+        1Nome3S 1Noronha>N 1North_Dakota/Beulah6S 1North_Dakota/Center6S \
+        1North_Dakota/New_Salem6S 1Nuuk;J 1Ojinaga6S 1Panama5F 1Pangnirtung8A 1Paramaribo5A \
+        1Phoenix7V 1Port-au-Prince8A 1Port_of_Spain4V 1Porto_Acre5F 1Porto_Velho4V \
+        1Puerto_Rico4V 1Punta_Arenas5A 1Rainy_River5F 1Rankin_Inlet6S 1Recife5A 1Regina5K \
+        1Resolute6S 1Rio_Branco5F 1Rosario5A 1Santa_Isabel9D 1Santarem5A 1Santiago>S \
+        1Santo_Domingo4V 1Sao_Paulo5A 1Scoresbysund;J 1Shiprock5P 1Sitka3S 1St_Barthelemy4V \
+        1St_Johns?W 1St_Kitts4V 1St_Lucia4V 1St_Thomas4V 1St_Vincent4V 1Swift_Current5K \
+        1Tegucigalpa5K 1Thule:G 1Thunder_Bay8A 1Tijuana9D 1Toronto8A 1Tortola4V 1Vancouver7V \
+        1Virgin4V 1Whitehorse7V 1Winnipeg5F 1Yakutat3S 1Yellowknife5K 2Casey@Z 2DavisAD \
+        2DumontDUrvilleAH 2MacquarieAL 2MawsonBN 2McMurdoBR 2Palmer5A 2Rothera5A 2South_PoleBR \
+        2Syowa0C 2TrollCS 2VostokBN 3Aden0C 3AlmatyBN 3Amman0C 3AnadyrDS 3AqtauBN 3AqtobeBN \
+        3AshgabatBN 3AshkhabadBN 3AtyrauBN 3Baghdad0C 3Bahrain0C 3BakuDW 3BangkokAD 3BarnaulAD \
+        3BeirutEA 3BishkekEY 3Brunei@Z 3CalcuttaFC 3ChitaFG 3Choibalsan@Z 3Chongqing@Z \
+        3Chungking@Z 3ColomboFC 3DaccaEY 3Damascus0C 3DhakaEY 3DiliFG 3DubaiDW 3DushanbeBN \
+        3FamagustaFK 3GazaGM 3Harbin@Z 3HebronGM 3Ho_Chi_MinhAD 3Hong_Kong@Z 3HovdAD 3Irkutsk@Z \
+        3Istanbul0C 3JakartaAD 3JayapuraFG 3JerusalemHQ 3KabulIT 3KamchatkaDS 3KarachiBN \
+        3KashgarEY 3KathmanduIX 3KatmanduIX 3KhandygaFG 3KolkataFC 3KrasnoyarskAD \
+        3Kuala_Lumpur@Z 3Kuching@Z 3Kuwait0C 3Macao@Z 3Macau@Z 3MagadanJB 3Makassar@Z 3Manila@Z \
+        3MuscatDW 3NicosiaFK 3NovokuznetskAD 3NovosibirskAD 3OmskEY 3OralBN 3Phnom_PenhAD \
+        3PontianakAD 3PyongyangFG 3Qatar0C 3QostanayBN 3QyzylordaBN 3RangoonJF 3Riyadh0C \
+        3SaigonAD 3SakhalinJB 3SamarkandBN 3SeoulFG 3Shanghai@Z 3Singapore@Z 3SrednekolymskJB \
+        3Taipei@Z 3TashkentBN 3TbilisiDW 3TehranJJ 3Tel_AvivHQ 3ThimbuEY 3ThimphuEY 3TokyoFG \
+        3TomskAD 3Ujung_Pandang@Z 3Ulaanbaatar@Z 3Ulan_Bator@Z 3UrumqiEY 3Ust-NeraAH \
+        3VientianeAD 3VladivostokAH 3YakutskFG 3YangonJF 3YekaterinburgBN 3YerevanDW 4AzoresJN \
+        4Bermuda:G 4CanaryKM 4Cape_VerdeLL 4FaeroeKM 4FaroeKM 4Jan_Mayen1O 4MadeiraKM \
+        4Reykjavik0A 4South_Georgia>N 4St_Helena0A 4Stanley5A 5ACTAL 5AdelaideLP 5BrisbaneAH \
+        5Broken_HillLP 5CanberraAL 5CurrieAL 5DarwinMR 5EuclaMV 5HobartAL 5LHIMZ 5LindemanAH \
+        5Lord_HoweMZ 5MelbourneAL 5NSWAL 5NorthMR 5Perth@Z 5QueenslandAH 5SouthLP 5SydneyAL \
+        5TasmaniaAL 5VictoriaAL 5West@Z 5YancowinnaLP 6GMT0A 6GMT+00A 6GMT+1LL 6GMT+10OB \
+        6GMT+11OG 6GMT+12OL 6GMT+2>N 6GMT+35A 6GMT+44V 6GMT+55F 6GMT+65K 6GMT+77V 6GMT+8OQ \
+        6GMT+9OV 6GMT-00A 6GMT-10G 6GMT-10AH 6GMT-11JB 6GMT-12DS 6GMT-13PA 6GMT-14PE 6GMT-20J \
+        6GMT-30C 6GMT-4DW 6GMT-5BN 6GMT-6EY 6GMT-7AD 6GMT-8@Z 6GMT-9FG 6GMT00A 6Greenwich0A \
+        6UCT0A 6UTC0A 6Universal0A 6Zulu0A 7Amsterdam1O 7Andorra1O 7AstrakhanDW 7AthensFK \
+        7BelfastKM 7Belgrade1O 7Berlin1O 7Bratislava1O 7Brussels1O 7BucharestFK 7Budapest1O \
+        7Busingen1O 7ChisinauFK 7Copenhagen1O 7DublinPI 7Gibraltar1O 7GuernseyKM 7HelsinkiFK \
+        7Isle_of_ManKM 7Istanbul0C 7JerseyKM 7Kaliningrad0J 7KievFK 7Kirov0C 7KyivFK 7LisbonKM \
+        7Ljubljana1O 7LondonKM 7Luxembourg1O 7Madrid1O 7Malta1O 7MariehamnFK 7Minsk0C 7Monaco1O \
+        7Moscow0C 7NicosiaFK 7Oslo1O 7Paris1O 7Podgorica1O 7Prague1O 7RigaFK 7Rome1O 7SamaraDW \
+        7San_Marino1O 7Sarajevo1O 7SaratovDW 7Simferopol0C 7Skopje1O 7SofiaFK 7Stockholm1O \
+        7TallinnFK 7Tirane1O 7TiraspolFK 7UlyanovskDW 7UzhgorodFK 7Vaduz1O 7Vatican1O 7Vienna1O \
+        7VilniusFK 7Volgograd0C 7Warsaw1O 7Zagreb1O 7ZaporozhyeFK 7Zurich1O 8Antananarivo0C \
+        8ChagosEY 8ChristmasAD 8CocosJF 8Comoro0C 8KerguelenBN 8MaheDW 8MaldivesBN 8MauritiusDW \
+        8Mayotte0C 8ReunionDW 9ApiaPA 9AucklandBR 9BougainvilleJB 9ChathamQJ 9ChuukAH 9EasterRK \
+        9EfateJB 9EnderburyPA 9FakaofoPA 9FijiDS 9FunafutiDS 9Galapagos5K 9GambierOV \
+        9GuadalcanalJB 9GuamAH 9HonoluluOB 9JohnstonOB 9KantonPA 9KiritimatiPE 9KosraeJB \
+        9KwajaleinDS 9MajuroDS 9MarquesasSO 9MidwayOG 9NauruDS 9NiueOG 9NorfolkST 9NoumeaJB \
+        9Pago_PagoOG 9PalauFG 9PitcairnOQ 9PohnpeiJB 9PonapeJB 9Port_MoresbyAH 9RarotongaOB \
+        9SaipanAH 9SamoaOG 9TahitiOB 9TarawaDS 9TongatapuPA 9TrukAH 9WakeDS 9WallisDS 9YapAH \
+        :Arctic/Longyearbyen1O :Brazil/Acre5F :Brazil/DeNoronha>N :Brazil/East5A :Brazil/West4V \
+        :CET1O :CST6CDT6S :Canada/Atlantic:G :Canada/Central5F :Canada/Eastern8A \
+        :Canada/Mountain5K :Canada/Newfoundland?W :Canada/Pacific7V :Canada/Saskatchewan5K \
+        :Canada/Yukon7V :Chile/Continental>S :Chile/EasterIslandRK :Cuba<K :EETFK :EST5F \
+        :EST5EDT8A :Egypt0N :EirePI :Factory0A :GBKM :GB-EireKM :GMT0A :GMT+00A :GMT-00A :GMT00A \
+        :Greenwich0A :HSTOB :Hongkong@Z :Iceland0A :IranJJ :IsraelHQ :Jamaica5F :JapanFG \
+        :KwajaleinDS :Libya0J :MET1O :MST7V :MST7MDT5P :Mexico/BajaNorte9D :Mexico/BajaSur7V \
+        :Mexico/General5K :NZBR :NZ-CHATQJ :Navajo5P :PRC@Z :PST8PDT9D :Poland1O :PortugalKM \
+        :ROC@Z :ROKFG :Singapore@Z :Turkey0C :UCT0A :US/Alaska3S :US/Aleutian2P :US/Arizona7V \
+        :US/Central6S :US/East-Indiana8A :US/Eastern8A :US/HawaiiOB :US/Indiana-Starke6S \
+        :US/Michigan8A :US/Mountain5P :US/Pacific9D :US/SamoaOG :UTC0A :Universal0A :W-SU0C \
+        :WETKM :Zulu0A
+
         """
     }
 }

@@ -55,6 +55,8 @@ public enum ListLimits {
     ///
     /// A row has at most so many values, so only lists that use IDs as names have more.
     static let judgedNames = 4_096
+    /// Bytes of an attribute's value: what a node accepts in a check.
+    static let attributeBytes = 128
     /// Rejected rows after which a list is given up if nine rows in ten were rejected.
     ///
     /// As many as an answer lists. An export with some contacts that lack an address stays below

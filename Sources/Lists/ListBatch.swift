@@ -39,6 +39,8 @@ public struct ListRow: Equatable, Sendable {
     public var isStopped: Bool = false
     /// The names in a row of `quell export --addresses`; empty where the exporting node had none.
     public var scope: ExportedScope?
+    /// Where the cells of `ListOptions.attributeColumns` lie; `AttributeCells` reads them.
+    public var attributes: Range<Int>?
 
     /// Whether Quell wrote the row, so that it expires only if it says when.
     public var isExported: Bool { person != nil || scope != nil }
@@ -184,7 +186,8 @@ public struct ListBatch: Sendable {
                         topic: copy($0.topic),
                         isCertain: $0.isCertain
                     )
-                }
+                },
+                attributes: row.attributes.map(copy)
             )
         )
     }

@@ -54,6 +54,8 @@ public struct ListOptions: Sendable {
     public var column: String?
     /// The column of what the sender calls each person, as above; nil: none is read.
     public var ref: String?
+    /// The columns of each row's attributes, as above; in JSON, `a.b` names a nested member.
+    public var attributeColumns: [String] = []
     /// The list is of people to write to: who may be written to is in it as well.
     public var isAudience = false
     /// Every row is an opt-out; in an audience, no unknown value is one.

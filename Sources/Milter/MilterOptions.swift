@@ -25,6 +25,8 @@ package struct MilterOptions: Equatable, Sendable {
     private(set) var hasQueues: Bool = false
     /// Observe mode counts unclassified mail by sender, and errors by cause.
     private(set) var observesDetails: Bool = false
+    /// A rule's denial gets an SMTP reply with its reason; a discard cannot carry one.
+    package private(set) var bouncesRuleDenials: Bool = false
     /// Set if a value is misspelled.
     private(set) var fault: MilterError?
 
@@ -42,6 +44,7 @@ package struct MilterOptions: Equatable, Sendable {
         case "{quell_recheck}": rechecks = flag(name, value)
         case "{quell_queues}": hasQueues = flag(name, value)
         case "{quell_observe_details}": observesDetails = flag(name, value)
+        case "{quell_bounce_rules}": bouncesRuleDenials = flag(name, value)
         // Postfix applies this one itself, but cannot report a misspelled value.
         case "{quell_fail_open_header}": _ = flag(name, value)
         default: break

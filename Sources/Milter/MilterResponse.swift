@@ -37,6 +37,8 @@ package enum MilterResponse: Sendable {
     case retry(String)
     /// Return the message to its sender, because the recipient is malformed.
     case reject(String)
+    /// Return the message to its sender, because a rule has denied it.
+    case deny(String)
 
     /// Appends the packets.
     package func write(into output: inout [UInt8]) {
@@ -44,6 +46,7 @@ package enum MilterResponse: Sendable {
         case .discard: output.appendPacket("d")
         case .retry(let text): output.appendPacket("y", Self.reply("451 4.3.0", text)[...])
         case .reject(let text): output.appendPacket("y", Self.reply("553 5.1.3", text)[...])
+        case .deny(let text): output.appendPacket("y", Self.reply("550 5.7.1", text)[...])
         case .accept(let edits):
             // Last first, so that a deletion does not renumber the fields that are still to go.
             for (name, number) in edits.deleted.reversed() {

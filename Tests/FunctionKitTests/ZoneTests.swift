@@ -1,4 +1,4 @@
-// Clocks of the guests' own table, held against the system's.
+// The guests' time zones; test_time_zones.py compares every name with the IANA database.
 
 import Foundation
 import Testing
@@ -6,35 +6,17 @@ import Testing
 @testable import FunctionKit
 
 @Suite struct ZoneTests {
-    /// 2026-01-01, and four years from then on.
-    private static let times = stride(from: 1_767_225_600, to: 1_893_456_000, by: 10_007)
-
-    @Test("every place shows what the system's clock shows there")
-    func table() throws {
-        var count = 0
-        for name in TimeZone.knownTimeZoneIdentifiers {
-            // Ramadan is no rule that a table could have.
-            guard let zone = Zone(named: bytes(name)), let own = TimeZone(identifier: name),
-                !["Africa/Casablanca", "Africa/El_Aaiun"].contains(name)
-            else { continue }
-            count += 1
-            let wrong = ZoneTests.times.first { time in
-                let date = Date(timeIntervalSince1970: Double(time))
-                let wall = time + own.secondsFromGMT(for: date)
-                let clock = zone.clock(at: UInt64(time) * 1_000)
-                return clock != (wall % 86_400 / 60, (wall / 86_400 + 4) % 7)
-            }
-            #expect(wrong == nil, "\(name)")
-        }
-        #expect(count > 400)
-    }
-
     @Test("names are taken whole")
     func names() {
-        for name in ["", "Europe/Berli", "Europe/Berlin ", "europe/berlin", "60", "UTC\n"] {
+        for name in [
+            "", "Europe/Berli", "Europe/Berlin ", "europe/berlin", "60", "UTC\n", "7Berlin",
+            "Europe/", "Europe/UTC", "Berlin", "Zulu0", "\u{ff}",
+        ] {
             #expect(Zone(named: bytes(name)) == nil, "\(name)")
         }
-        #expect(Zone(named: bytes("UTC")) != nil)
+        for name in ["UTC", "Africa/Abidjan", "Asia/Calcutta", "Etc/GMT+1", "Etc/GMT+10", "Zulu"] {
+            #expect(Zone(named: bytes(name)) != nil, "\(name)")
+        }
     }
 
     @Test("quiet hours end when the clock says so, also on days when it is changed")

@@ -17,7 +17,7 @@ import Wire
         #expect(
             forPipelines == [
                 .functions, .publish, .activate, .rollback, .canary, .shadow, .promote, .probe,
-                .cacheLogs,
+                .cacheLogs, .planFunction,
             ]
         )
         // Who only looks changes nothing, but for its own log-in.

@@ -24,6 +24,7 @@ extension AdminService {
     func checkup(into answer: inout HTTPAnswer) {
         let tenants: [KnownTenant] = catalog.tenants(.active)
         let millis: UInt64 = now().wallMillis
+        let unmet: [HealthFinding] = activePreconditions
         answer.json { json in
             json.beginObject()
             json.key("nodes")
@@ -68,6 +69,8 @@ extension AdminService {
                 }
             }
             json.endArray()
+            json.key("unmet_preconditions")
+            json.preconditions(unmet)
             json.key("expiring_keys")
             json.beginArray()
             for key in keysExpiring(after: millis) {

@@ -3,6 +3,7 @@
 //     GET  /v1/functions            what serves, and what became of each artifact on each node
 //     POST /v1/functions            the bytes of a .qfn -> {"name","digest","bytes"}; see
 //                                   UploadRoute.swift
+//     POST /v1/functions/plan       see Preconditions.swift
 //     POST /v1/functions/activate   {"name","digest"} -> {"name","digest","generation"}
 //     POST /v1/functions/rollback   {"name","to"?} -> the same, with the digest that served before;
 //                                   the next one goes further back
@@ -82,7 +83,7 @@ extension AdminService {
         let name = try body.required("name")
         try authorize(asker, name)
         let digest = try published(name, try body.required("digest"))
-        return try propose(name, .serve(digest), by: asker, exchange)
+        return try propose(name, .serve(digest), isForced: body.isForced(), by: asker, exchange)
     }
 
     /// Rolls back to the version before; where one is on trial, ends the trial.
@@ -94,8 +95,10 @@ extension AdminService {
         let body = try call.json()
         let name = try body.required("name")
         try authorize(asker, name)
+        let isForced: Bool = try body.isForced()
         if let text = try body.optional("to") {
-            return try propose(name, .goBack(try published(name, text)), by: asker, exchange)
+            let digest: ArtifactDigest = try published(name, text)
+            return try propose(name, .goBack(digest), isForced: isForced, by: asker, exchange)
         }
         guard let now = catalog.activation(of: name)?.activation else {
             throw inactive(name)
@@ -123,7 +126,7 @@ extension AdminService {
                         ? " `quell fn rm \(name)` switches to the built-in function." : "")
             )
         }
-        return try propose(name, .goBack(target), by: asker, exchange)
+        return try propose(name, .goBack(target), isForced: isForced, by: asker, exchange)
     }
 
     /// Has no version of a function serve; what did comes back with a rollback or a deploy.
@@ -158,6 +161,7 @@ extension AdminService {
     func propose(
         _ name: String,
         _ proposal: RolloutRequest,
+        isForced: Bool = false,
         by asker: FunctionAsker,
         _ exchange: Exchange
     ) throws -> Disposition {
@@ -175,6 +179,13 @@ extension AdminService {
             try refuseTaken(by: name, digest, isBack: isBack)
         }
         try refuseOtherCallers(of: name, digest, proposal, by: asker)
+        // The active version answers when a canary fails, so a trial replaces nothing.
+        let isTrial: Bool = if case .test = proposal { true } else { false }
+        if !isForced, !isTrial, let grants = digest.flatMap(deploys.grants(of:)),
+            let refusal = secretRefusal(name, grants)
+        {
+            throw Refused(.conflict, refusal)
+        }
         deploys.ask(name, proposal, by: asker, for: exchange)
         return .later
     }
@@ -347,6 +358,17 @@ extension AdminService {
             throw Refused(.badRequest, "`key` is not the 64 hexadecimal digits of a public key.")
         }
         return key.bytes
+    }
+}
+
+extension JSONValue {
+    /// The member `force` of a request.
+    func isForced() throws(Refused) -> Bool {
+        guard let force = self["force"], !force.isNull else { return false }
+        guard let isOn = force.bool else {
+            throw Refused(.badRequest, "`force` must be true or false.")
+        }
+        return isOn
     }
 }
 

@@ -60,11 +60,12 @@ extension AdminService {
         guard catalog.registers[setting.registerName] != nil else {
             throw Refused(.notFound, "Unknown secret; `quell fn secret list` shows them.")
         }
+        let users: [String] = users(ofSecret: name, of: place.id == .everybody ? nil : place.name)
         return try set(
             [(setting, final: false)],
             by: admin,
             exchange,
-            SecretPlace.reply(name, place, "deleted")
+            SecretPlace.reply(name, place, "deleted", usedBy: users)
         )
     }
 
@@ -86,11 +87,21 @@ private struct SecretPlace {
     let id: TenantID
     let name: String
 
-    static func reply(_ name: String, _ place: SecretPlace, _ word: StaticString) -> AdminAnswer {
+    static func reply(
+        _ name: String,
+        _ place: SecretPlace,
+        _ word: StaticString,
+        usedBy functions: [String] = []
+    ) -> AdminAnswer {
         .object { json in
             json.field("tenant", place.name)
             json.field("name", name)
             json.field(word, true)
+            guard !functions.isEmpty else { return }
+            json.key("used_by")
+            json.beginArray()
+            for function in functions { json.string(function) }
+            json.endArray()
         }
     }
 }

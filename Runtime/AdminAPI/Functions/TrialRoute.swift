@@ -77,14 +77,12 @@ extension AdminService {
         let body: JSONValue = try call.json()
         let name = try body.required("name")
         try authorize(asker, name)
-        let force: JSONValue? = body["force"].flatMap { $0.isNull ? nil : $0 }
-        guard let isForced: Bool = force == nil ? false : force?.bool else {
-            throw Refused(.badRequest, "`force` must be true or false.")
-        }
+        let isForced: Bool = try body.isForced()
         guard let trial = catalog.activation(of: name)?.activation.trial else {
             throw noTrial(name)
         }
-        return try propose(name, .promote(trial.digest, isForced: isForced), by: asker, exchange)
+        let proposal: RolloutRequest = .promote(trial.digest, isForced: isForced)
+        return try propose(name, proposal, isForced: isForced, by: asker, exchange)
     }
 
     private func noTrial(_ name: String) -> Refused {

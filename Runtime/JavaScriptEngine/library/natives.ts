@@ -10,6 +10,7 @@ interface Natives {
   escapeHTML(text: string): string;
   log(level: number, text: string): void;
   zoneRule(name: string): string | undefined;
+  canonicalAddress(bytes: Uint8Array): string | undefined;
   random(): number;
   hash(algorithm: number, bytes: Uint8Array, key?: Uint8Array): ArrayBuffer;
   classifyBounce(status: Uint8Array, diagnostic: Uint8Array, address: Uint8Array): number;
@@ -20,6 +21,8 @@ interface Natives {
   message: object;
   /** False for a bundle of 0.3.0, where a message has no tenant, tag or attributes. */
   strictMessage: boolean;
+  /** In a test file: what the function sees, as the flags of a batch of checks. */
+  testFlags: number;
 }
 
 const scope = globalThis as { quellNatives?: Natives };

@@ -3,7 +3,7 @@
 // A request has the number of a test at offset 44. Number 0 asks for the names, one on each line.
 
 import { ArgumentWarnings } from "./arguments";
-import { Dispatch, natives } from "./natives";
+import { Dispatch, encode, natives } from "./natives";
 
 type Entries = Record<string, unknown>;
 
@@ -69,14 +69,32 @@ export const assert = {
   },
 };
 
-export function message(given: Entries & { address?: string } = {}): Entries {
-  const address = given.address ?? "ada@example.com";
+/** The flag of each property that a rule gets only if its manifest asks; as in check.c. */
+const SEES_FLAGS = { address: 1, tenant: 4, tag: 8, attributes: 16 };
+
+function addressParts(given: string): Entries {
+  const address = natives.canonicalAddress(encode(given));
+  if (address === undefined) {
+    throw new TypeError(`${shown(given)} is not an e-mail address; a node calls no rule for it`);
+  }
   const at = address.lastIndexOf("@");
-  return {
-    stream: "marketing", topic: null, class: "marketing", recipient: "0".repeat(32),
-    tenant: "demo", tag: null, attributes: {}, ...given,
-    address: { local: address.slice(0, at), domain: address.slice(at + 1) },
+  return { local: address.slice(0, at), domain: address.slice(at + 1) };
+}
+
+export function message(given: Entries & { address?: string } = {}): Entries {
+  const attributes = Object.entries(given.attributes ?? {}).filter(([, value]) => value);
+  const all: Entries = {
+    stream: "marketing", class: "marketing", recipient: "0".repeat(32), tenant: "demo", ...given,
+    topic: given.topic || null, tag: given.tag || null,
+    attributes: Object.assign(Object.create(null), Object.fromEntries(attributes)),
   };
+  if (natives.testFlags & SEES_FLAGS.address) {
+    all.address = addressParts(given.address ?? "ada@example.com");
+  }
+  for (const [name, flag] of Object.entries(SEES_FLAGS)) {
+    if (!(natives.testFlags & flag)) delete all[name];
+  }
+  return Object.setPrototypeOf(all, natives.message);
 }
 
 export function context(given: Entries = {}): Entries {

@@ -117,6 +117,9 @@ final class NoticeDriver {
         let ids: Set<PeerLinkID> = Set(links.map(\.id))
         informed.formIntersection(ids)
         profiles = profiles.filter { ids.contains($0.key) }
+        for link in links where !link.peer.holdsAll {
+            profile.limitations.formUnion(profiles[link.id]?.limitations ?? [])
+        }
         node.adminService.profiles = [profile] + profiles.values.sorted { $0.name < $1.name }
         sentProfiles = sentProfiles.filter { ids.contains($0.key) }
         sentEdges = sentEdges.filter { ids.contains($0.key) }
@@ -125,6 +128,7 @@ final class NoticeDriver {
         passOn(relayedCaches)
         guard isFinalized, let server else { return }
         let edges: (members: PeerNotice, caches: PeerNotice)? = edgeNotices
+        if !node.catalog.has(.edgeReports) { profile.limitations = [] }
         var forCaches: NodeProfile = profile
         if node.catalog.has(.healthReports), !links.isEmpty {
             profile.health = node.healthWatch.ownReport

@@ -110,6 +110,7 @@ extension AdminRoute: DescribedRoutes {
         case .functions, .publish, .activate, .rollback, .remove, .canary, .shadow, .promote, .ban,
             .probe, .deployers, .addDeployer, .endDeployer, .prefixes, .addPrefix, .endPrefix:
             rollout
+        case .planFunction: .planFunction
         case .cacheLogs:
             Operation(
                 "Fetch a function's log from the cache nodes that are connected to this node.",
@@ -306,11 +307,17 @@ extension AdminRoute: DescribedRoutes {
                 $0.body = [("application/octet-stream", .text)]
             }
         case .activate:
-            .activation("Activate a version.", .object(["name": .text, "digest": .digest]))
+            .activation(
+                "Activate a version.",
+                .object(["name": .text, "digest": .digest], optional: ["force": Shape.flag.orNull])
+            )
         case .rollback:
             .activation(
                 "Roll back to the previous or a given version, or stop a canary or shadow.",
-                .object(["name": .text], optional: ["to": Shape.shortDigest.orNull])
+                .object(
+                    ["name": .text],
+                    optional: ["to": Shape.shortDigest.orNull, "force": Shape.flag.orNull]
+                )
             )
         case .remove:
             Operation(
@@ -505,7 +512,10 @@ extension AdminRoute: DescribedRoutes {
                     tenant,
                     Parameter("name", .secretName, "The secret's name.", isRequired: true),
                 ],
-                answer: .object(["tenant": .text, "name": .text, "deleted": .flag]),
+                answer: .object(
+                    ["tenant": .text, "name": .text, "deleted": .flag],
+                    optional: ["used_by": .list(.text)]
+                ),
                 .notFound
             )
         default:

@@ -58,10 +58,29 @@ extension Operation {
             "assumed_forwarders": .list(.text),
             "stoppable_streams": .list(.object(["tenant": .text, "name": .text, "class": .text])),
             "expiring_keys": .list(.object(["tenant": .text, "name": .text, "expires": .time])),
+            "unmet_preconditions": .list(.unmet),
+        ])
+    )
+
+    static let planFunction = Operation(
+        "Get what a version with this manifest would replace, and what the cluster lacks for it.",
+        json: .object(["manifest": .text]),
+        answer: .object([
+            "name": .text,
+            "replaces": .list(
+                .object([
+                    "digest": .text, "version": .text, "message": .text, "active": .flag,
+                    "same_manifest": .flag,
+                ])
+            ),
+            "unmet": .list(.unmet), "refusal": Shape.text.orNull,
         ])
     )
 }
 
 extension Shape {
+    fileprivate static let unmet = object([
+        "kind": words(["warning", "note"]), "cause": text, "problem": text, "next": text,
+    ])
     static let rateLimit = pattern("^0*([1-9][0-9]{0,6}|10000000)/[smh]$")
 }

@@ -207,9 +207,10 @@ enum MetricName: String, CaseIterable {
         case .milter:
             "Messages that the milter has handled, by outcome: prepared, dropped (suppressed), "
                 + "skipped (not checked), deferred (will be retried), misconfigured (deferred "
-                + "until the rules or the message change), rejected (not an address), observed "
-                + "(observe mode), unchecked (sent although the node could not decide) or "
-                + "misrouted (marketing mail on the fail-open route, whatever its result)."
+                + "until the rules or the message change), rejected (not an address, or bounced "
+                + "for a rule), observed (observe mode), unchecked (sent although the node could "
+                + "not decide) or misrouted (marketing mail on the fail-open route, whatever its "
+                + "result)."
         case .probations:
             "Domains whose hard bounces are on probation (treated as temporary) after a mass "
                 + "bounce."

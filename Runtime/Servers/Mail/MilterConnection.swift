@@ -17,6 +17,8 @@ final class MilterConnection: Connection {
     private var queue: DeliveryQueue?
     /// The current message is marketing mail on the fail-open route.
     private var isMisrouted: Bool = false
+    /// The current message's `quell_bounce_rules`.
+    private var bouncesRuleDenials: Bool = false
     /// The unfinished message was dropped for lack of memory.
     private var isCrowded: Bool = false
 
@@ -55,6 +57,7 @@ final class MilterConnection: Connection {
         request += 1
         phase = .waiting
         (queue, isMisrouted) = (nil, false)
+        bouncesRuleDenials = message.options.bouncesRuleDenials
         guard message.options.mode != .observe else { return observe(message) }
         do {
             let plan: MessagePlan = try MessagePlan(message, rules: server.rules)
@@ -89,7 +92,8 @@ final class MilterConnection: Connection {
     private func complete(_ verdict: MilterVerdict) {
         switch verdict {
         case .allow(let link): if let waiting { accept(waiting, link, as: .prepared) }
-        case .deny: respond(.discard, .dropped)
+        case .deniedByRule(let text) where bouncesRuleDenials: respond(.deny(text), .rejected)
+        case .deny, .deniedByRule: respond(.discard, .dropped)
         case .invalid(let text): respond(.reject(text), .rejected)
         case .unknown(let text):
             guard let waiting, waiting.failsOpen, !isMisrouted else {

@@ -9,6 +9,8 @@ package import Milter
 package enum MilterVerdict {
     case allow(MilterLink)
     case deny
+    /// The text names the rule and its reason.
+    case deniedByRule(String)
     /// The recipient is not an email address.
     case invalid(String)
     /// The node cannot decide.

@@ -227,7 +227,7 @@ extension CheckService {
             for (place, verdict) in refused { verdicts[place].0 = verdict }
             worker.view.confirm(checks.queries, now: now, &verdicts[...])
             tally(verdicts[...])
-            let word = MailWord(verdicts[0].0, isValid: verdicts[0].isValid)
+            let word = MailWord(verdicts[0].0, isValid: verdicts[0].isValid, functions.causes)
             worker.mail[.policy]?.complete(exchange, word)
         }
     }

@@ -208,6 +208,7 @@ struct CheckLanes {
     ) {
         let version: FunctionVersion = served.guest.version
         var (overruled, unnamed, failures): (Int, Int, Int) = (0, 0, 0)
+        var lastReason: DenialReason = .unnamed
         for place in lane.indices.indices {
             let index: Int = lane.indices[place]
             if lane.call.decision(place) == .allow {
@@ -230,6 +231,10 @@ struct CheckLanes {
             guard findings.deny(index, until: millis, cause: reasons.number(reason), &decisions)
             else { continue }
             if hasFailed { version.tally.postponed(1) }
+            if reason != lastReason, let name = version.grants.terms.attribute(missingFor: reason) {
+                version.log.note("it postpones messages that lack the attribute \(name)")
+                lastReason = reason
+            }
             if reason == .unnamed { unnamed += 1 } else { version.tally.denied(1, for: reason) }
         }
         version.tally.overruled(overruled)

@@ -11,6 +11,9 @@ struct RuleCause: Hashable {
     let rule: String
     /// Nil if the rule gave none.
     let reason: String?
+
+    /// For an SMTP reply; a manifest allows only letters, digits and `._-/` in both names.
+    var words: String { "rule \(rule)" + (reason.map { ": \($0)" } ?? "") }
 }
 
 /// The causes that one worker thread has numbered, from 1.

@@ -91,7 +91,9 @@ package final class MailCheckService: MailService {
             }
         }
         checks.tally(verdicts[...])
-        return MailJudgement(MailWord(verdicts[0].0, isValid: verdicts[0].isValid))
+        return MailJudgement(
+            MailWord(verdicts[0].0, isValid: verdicts[0].isValid, worker.functions.causes)
+        )
     }
 }
 
@@ -104,19 +106,20 @@ private struct MailJudgement {
 
 extension MailWord {
     /// What a mail server is told of a verdict.
-    init(_ verdict: Verdict, isValid: Bool) {
+    init(_ verdict: Verdict, isValid: Bool, _ causes: RuleCauses) {
         switch verdict.decision {
         case .allow: self = .pass
         case .unknown: self = .wait("Quell: suppression status unknown, try again later")
         case .deny:
+            let rule: String = causes[verdict.ruleCause].map { " (\($0.words))" } ?? ""
             if let millis = verdict.notBeforeMillis {
-                self = .wait("Quell: not before \(Timestamp.text(millis: millis))")
+                self = .wait("Quell: not before \(Timestamp.text(millis: millis))\(rule)")
             } else if !isValid {
                 self = .refuse("Quell: not an address")
             } else if let reason = verdict.reason {
                 self = .refuse("Quell: suppressed, \(reason.name ?? "for a newer reason")")
             } else {
-                self = .refuse("Quell: not allowed")
+                self = .refuse("Quell: not allowed\(rule)")
             }
         }
     }

@@ -44,7 +44,7 @@ extension CheckService: MilterService {
             tag: tag,
             context: context,
             for: Caller(door: .milter, exchange: exchange)
-        ) { prepared in
+        ) { [functions] prepared in
             if let link = prepared.link {
                 // An Unsubscribe button on a password reset would stop all password resets.
                 let headers = place.streamClass == .marketing ? link.headers : []
@@ -52,7 +52,9 @@ extension CheckService: MilterService {
                     .allow(MilterLink(url: link.url, headers: headers, returnPath: link.returnPath))
                 )
             }
-            switch MailWord(prepared.verdict, isValid: prepared.isValid) {
+            switch MailWord(prepared.verdict, isValid: prepared.isValid, functions.causes) {
+            case .refuse(let text) where prepared.isValid && prepared.verdict.ruleCause != 0:
+                finish(.deniedByRule(text))
             case .refuse(let text): finish(prepared.isValid ? .deny : .invalid(text))
             case .wait(let text):
                 finish(prepared.verdict.decision == .unknown ? .unknown(text) : .later(text))

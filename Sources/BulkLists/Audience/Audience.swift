@@ -43,6 +43,7 @@ final class AudienceAsker: Sendable {
     private let message: String?
     private let tag: String?
     private let attributes: MessageAttributes
+    private let columns: [AttributeColumn]
     private let isPreview: Bool
     private let left: LeftByList
     private let state = Mutex(State())
@@ -54,11 +55,13 @@ final class AudienceAsker: Sendable {
         message: String?,
         tag: String?,
         attributes: MessageAttributes,
+        columns: [AttributeColumn],
         isPreview: Bool,
         left: LeftByList
     ) {
         self.tag = tag
         self.attributes = attributes
+        self.columns = columns
         self.isPreview = isPreview
         self.left = left
         self.doors = doors
@@ -98,6 +101,10 @@ final class AudienceAsker: Sendable {
         _ open: [Int],
         into answer: inout AudienceAnswer
     ) throws(Failure) {
+        var attributes: MessageAttributes = attributes
+        if !columns.isEmpty {
+            attributes = attributes.adding(each: columns.values(of: open.map { people[$0] }))
+        }
         let found: CheckAnswer
         do throws(ClientError) {
             let client = try QuellClient(address: address, key: doors.key)
@@ -147,30 +154,37 @@ final class AudienceAsker: Sendable {
     }
 }
 
-/// The three files of a split, for their owner alone.
+/// The three files of a split and the explanations of rules, for their owner alone.
 ///
 /// They get their names when the list is done: one that is not there was not finished, and what an
 /// earlier run left is gone from the start. The list itself may be one of those: it stays until
 /// then, but for `may-send.txt`, which somebody would take for the answer.
 struct AudienceFiles {
     static let names = ["may-send.txt", "must-not.txt", "ask-again.txt"]
+    /// The fourth file, which appears only if a rule has denied or postponed a message.
+    static let rulesName: String = "by-rule.csv"
+    private static let allNames: [String] = names + [rulesName]
     private static let bufferBytes = 65_536
     /// Above people with several addresses; who is asked about again needs all of them.
-    private static let header = "email,other emails\n"
+    private static let header = "email,other emails"
 
     private let folder: String
     private var files: [FileHandle] = []
-    private var lines = [Data(), Data(), Data()]
-    /// Somebody in the last file has several addresses.
+    private var lines = [Data(), Data(), Data(), Data()]
+    private var hasRules: Bool = false
+    private let columns: [AttributeColumn]
+    /// The third file has a header, because of further addresses or attributes.
     private var hasOthers = false
 
     /// - Parameters:
     ///   - folder: made if it is not there.
     ///   - list: the file that is read.
+    ///   - columns: the attributes that the next run needs too.
     /// - Throws: a folder that cannot be written, or would lose the list.
-    init(_ folder: String, from list: String) throws(Failure) {
+    init(_ folder: String, from list: String, columns: [AttributeColumn]) throws(Failure) {
         self.folder = folder
-        let paths = AudienceFiles.names.map { "\(folder)/\($0)" }
+        self.columns = columns
+        let paths = AudienceFiles.allNames.map { "\(folder)/\($0)" }
         for path in [paths[0]] + paths.map({ $0 + ".part" }) where Files.isSame(path, list) {
             throw Failure(.usage, "\(list): --into would overwrite it; choose another directory")
         }
@@ -204,16 +218,38 @@ struct AudienceFiles {
         }
         lines[place].append(0x0A)
         if lines[place].count >= AudienceFiles.bufferBytes { try flush(place) }
+        if let rule = result.rule { try explain(person, result, rule: rule) }
+    }
+
+    private mutating func explain(
+        _ person: AudienceMember,
+        _ result: CheckResult,
+        rule: String
+    ) throws(Failure) {
+        if !hasRules {
+            lines[3].append(contentsOf: "email,decision,rule,rule_reason,not_before\n".utf8)
+        }
+        hasRules = true
+        let texts: [String] = [
+            result.isFinal ? "deny" : "later", rule, result.ruleReason ?? "",
+            result.notBefore ?? "",
+        ]
+        let fields: [String] = [CSVText.address(person.spellings[0])] + texts.map(CSVText.field)
+        lines[3].append(contentsOf: (fields.joined(separator: ",") + "\n").utf8)
+        if lines[3].count >= AudienceFiles.bufferBytes { try flush(3) }
     }
 
     /// A row of a list, so that the next run asks about the same addresses.
     private mutating func writeAgain(_ person: AudienceMember) throws(Failure) {
         let others = person.spellings.dropFirst()
-        if !others.isEmpty, !hasOthers { try nameColumns() }
+        let hasColumns: Bool = !others.isEmpty || !columns.isEmpty
+        if hasColumns, !hasOthers { try nameColumns() }
         lines[2].append(contentsOf: AudienceFiles.field(person.spellings[0]).utf8)
-        guard !others.isEmpty else { return }
-        lines[2].append(0x2C)
-        lines[2].append(contentsOf: AudienceFiles.field(others.joined(separator: ", ")).utf8)
+        guard hasColumns else { return }
+        for cell in [others.joined(separator: ", ")] + person.attributes.map({ $0 ?? "" }) {
+            lines[2].append(0x2C)
+            lines[2].append(contentsOf: AudienceFiles.field(cell).utf8)
+        }
     }
 
     /// Puts the header above those who were written without one, as most lists need none.
@@ -227,7 +263,8 @@ struct AudienceFiles {
             }
             try FileManager.default.removeItem(atPath: path)
             let mode = [FileAttributeKey.posixPermissions: 0o600]
-            let begin = Data(AudienceFiles.header.utf8)
+            let headings: String = columns.map { "," + AudienceFiles.field($0.heading) }.joined()
+            let begin = Data("\(AudienceFiles.header)\(headings)\n".utf8)
             guard FileManager.default.createFile(atPath: path, contents: begin, attributes: mode),
                 let file = FileHandle(forWritingAtPath: path)
             else { throw CocoaError(.fileWriteNoPermission) }
@@ -258,7 +295,11 @@ struct AudienceFiles {
     mutating func finish() throws(Failure) {
         for place in files.indices { try flush(place) }
         do {
-            for (name, file) in zip(AudienceFiles.names, files) {
+            for (name, file) in zip(AudienceFiles.allNames, files) {
+                guard hasRules || name != AudienceFiles.rulesName else {
+                    try FileManager.default.removeItem(atPath: "\(folder)/\(name).part")
+                    continue
+                }
                 try file.synchronize()
                 try file.close()
                 try Files.move("\(folder)/\(name).part", to: "\(folder)/\(name)")

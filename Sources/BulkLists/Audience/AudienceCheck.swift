@@ -22,6 +22,8 @@ package struct AudienceCheck {
     let tag: String?
     /// Values for the cluster's rules.
     let attributes: MessageAttributes
+    /// The columns with each recipient's own values.
+    let attributeColumns: [AttributeColumn]
     /// Spends no frequency cap, and counts no allows.
     let isPreview: Bool
     /// The directory for the three result files.
@@ -39,6 +41,7 @@ package struct AudienceCheck {
         message: String?,
         tag: String?,
         attributes: MessageAttributes,
+        attributeColumns: [AttributeColumn],
         isPreview: Bool,
         into: String?,
         json: Bool
@@ -51,6 +54,7 @@ package struct AudienceCheck {
         self.message = message
         self.tag = tag
         self.attributes = attributes
+        self.attributeColumns = attributeColumns
         self.isPreview = isPreview
         self.into = into
         self.json = json
@@ -69,7 +73,7 @@ package struct AudienceCheck {
     ) throws -> FailureCode? {
         var reader = try open()
         var files: AudienceFiles?
-        if let into { files = try AudienceFiles(into, from: file) }
+        if let into { files = try AudienceFiles(into, from: file, columns: attributeColumns) }
         let asker = AudienceAsker(
             doors,
             stream: stream,
@@ -77,6 +81,7 @@ package struct AudienceCheck {
             message: message,
             tag: tag,
             attributes: attributes,
+            columns: attributeColumns,
             isPreview: isPreview,
             left: LeftByList(file: file, column: column, choices: choices)
         )
@@ -91,18 +96,18 @@ package struct AudienceCheck {
         var tally = AudienceTally()
         var fault: ListFault?
         var isRead = false
+        var isFirst: Bool = true
         while true {
             while !isRead, sender.hasRoom {
-                do throws(ListFault) {
-                    guard let piece = try reader.next() else {
-                        isRead = true
-                        break
-                    }
-                    sender.send(piece)
-                } catch {
-                    fault = error
+                var next: ListPiece?
+                do throws(ListFault) { next = try reader.next() } catch { fault = error }
+                guard let piece = next else {
                     isRead = true
+                    break
                 }
+                if isFirst { try attributeColumns.requirePresent(in: piece.audience, of: file) }
+                isFirst = false
+                sender.send(piece)
             }
             guard let (piece, answer) = try sender.next() else { break }
             for row in piece.rejected {
@@ -137,16 +142,20 @@ package struct AudienceCheck {
             Terminal.write(json ? tally.json(decisions, meter.seconds) : tally.words(meter.seconds))
         }
         if let into, Terminal.isInteractive, !json {
-            let names: String = AudienceFiles.names.joined(separator: ", ")
+            let extra: [String] = tally.rules.isEmpty ? [] : [AudienceFiles.rulesName]
+            let names: String = (AudienceFiles.names + extra).joined(separator: ", ")
             Terminal.write("The addresses are in the directory \(into): \(names)")
         }
         for line in decisions.lines(verb: "denied by the list") {
             if files != nil, !json { Terminal.write(line) } else if !json { note(line) }
         }
+        if !json { tally.rules.lines.forEach(note) }
         return tally.code
     }
 
     private func open() throws(Failure) -> ListReader {
+        var choices: RowChoices = choices
+        choices.attributeColumns = attributeColumns.map(\.column)
         do throws(ListFault) {
             return try ListReader(
                 path: file,
@@ -164,12 +173,14 @@ private struct AudienceTally {
     private var counts = [0, 0, 0]
     private var rejected = 0
     private(set) var obstacle: String?
+    private(set) var rules: RuleCounts = RuleCounts()
 
     mutating func add(_ piece: ListPiece, _ answer: AudienceAnswer) {
         rows += piece.count
         rejected += piece.rejected.count
         for result in answer.results {
             counts[result.mayBeSent ? 0 : result.isFinal ? 1 : 2] += 1
+            rules.add(result)
         }
         guard !answer.results.allSatisfy(\.isKnown) else { return }
         obstacle = answer.obstacle ?? "no node can confirm that its data is current"
@@ -194,11 +205,13 @@ private struct AudienceTally {
 
     func json(_ decisions: ListDecisions, _ seconds: Double) -> String {
         func number(_ count: Int) -> JSONText.Value { .number(Int64(count)) }
-        return JSONText.object([
+        var members: [(String, JSONText.Value)] = [
             ("may_send", number(counts[0])), ("must_not", number(counts[1])),
             ("ask_again", number(counts[2])), ("rejected", number(rejected)),
             ("decisions", decisions.json), ("warnings", .texts(decisions.warnings)),
             ("millis", number(Int(seconds * 1_000))),
-        ])
+        ]
+        if !rules.isEmpty { members.append(("rules", rules.json)) }
+        return JSONText.object(members)
     }
 }

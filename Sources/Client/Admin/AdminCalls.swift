@@ -129,6 +129,8 @@ public struct Changed: Sendable {
     public var isRestored: Bool = false
     /// The generation that the change has created, if the answer names one.
     package var generation: Int64?
+    /// The functions that read the secret which the request has deleted.
+    package var usedBy: [String] = []
 }
 
 extension QuellClient {
@@ -300,7 +302,8 @@ extension QuellClient {
         return Changed(
             json: json.text,
             isRestored: json["restored"]?.bool ?? false,
-            generation: json["generation"]?.integer
+            generation: json["generation"]?.integer,
+            usedBy: json["used_by"]?.array?.compactMap(\.string) ?? []
         )
     }
 }

@@ -406,7 +406,17 @@ extension QuellClient {
         _ name: String,
         digest: String
     ) throws(ClientError) -> ActivatedFunction {
+        try activateFunction(name, digest: digest, isForced: false)
+    }
+
+    /// The same; with `isForced`, also if the version lacks a secret.
+    package func activateFunction(
+        _ name: String,
+        digest: String,
+        isForced: Bool
+    ) throws(ClientError) -> ActivatedFunction {
         var request = Request(post: "/v1/functions/activate") { json in
+            if isForced { json.field("force", true) }
             json.field("name", name)
             json.field("digest", digest)
         }
@@ -421,7 +431,17 @@ extension QuellClient {
         _ name: String,
         to digest: String? = nil
     ) throws(ClientError) -> ActivatedFunction {
+        try rollBackFunction(name, to: digest, isForced: false)
+    }
+
+    /// The same; with `isForced`, also if the version lacks a secret.
+    package func rollBackFunction(
+        _ name: String,
+        to digest: String?,
+        isForced: Bool
+    ) throws(ClientError) -> ActivatedFunction {
         var request = Request(post: "/v1/functions/rollback") { json in
+            if isForced { json.field("force", true) }
             json.field("name", name)
             if let digest { json.field("to", digest) }
         }

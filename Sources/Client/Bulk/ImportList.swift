@@ -102,6 +102,7 @@ public struct ListReader: ~Copyable {
         options.isAudience = isAudience
         self.isAudience = isAudience
         options.takesAll = choices.takesAll
+        options.attributeColumns = choices.attributeColumns
         options.conditions = choices.conditions.compactMap { ListCondition($0) }
         options.isExclusive = choices.isExclusive
         options.isStrict = choices.isStrict && surveys

@@ -116,6 +116,8 @@ public struct AudienceMember: Sendable {
     public internal(set) var spellings: [String]
     /// The row itself says that the person has left.
     public let isStopped: Bool
+    /// The cells of `RowChoices.attributeColumns`; nil for a member that a JSON row lacks.
+    package var attributes: [String?] = []
 }
 
 /// Some rows of a list.
@@ -201,9 +203,12 @@ extension ListPiece {
         if row.isAlternative, !audience.isEmpty {
             audience[audience.count - 1].spellings.append(address)
         } else {
-            audience.append(
+            var member: AudienceMember =
                 AudienceMember(line: row.line, spellings: [address], isStopped: row.isStopped)
-            )
+            if let place = row.attributes {
+                member.attributes = AttributeCells.values(text.extracting(place))
+            }
+            audience.append(member)
         }
     }
 

@@ -13,6 +13,8 @@ public struct RowChoices: Sendable {
     /// Refuses the list if a column that is not read, or is read by a guess, could change the
     /// result.
     public var isStrict: Bool = false
+    /// The columns that become `AudienceMember.attributes`.
+    package var attributeColumns: [String] = []
     /// The column of each row's stream, or `none`; nil detects it.
     public var streamColumn: String?
     /// The column of each row's topic, or `none`; nil detects it.

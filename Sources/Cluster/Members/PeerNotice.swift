@@ -8,6 +8,22 @@ public import Suppression
 
 /// The parts of a node's configuration that `quell doctor` examines.
 public struct NodeProfile: Equatable, Sendable {
+    /// Ways to ask for a check on which some rules cannot work.
+    public struct Limitations: OptionSet, Sendable {
+        /// The bits in a profile's flags.
+        public let rawValue: UInt8
+
+        /// Takes the bits that this release knows.
+        public init(rawValue: UInt8) { self.rawValue = rawValue & 0b1_1100 }
+
+        /// The RESP listener, which passes no attributes.
+        public static let resp: Limitations = Limitations(rawValue: 4)
+        /// Postfix's policy service and tables, which pass no attributes.
+        public static let postfix: Limitations = Limitations(rawValue: 8)
+        /// A cache node, which cannot count messages.
+        public static let cacheNode: Limitations = Limitations(rawValue: 16)
+    }
+
     /// The node's name.
     public var name: String
     /// What the node's unsubscribe links begin with.
@@ -16,6 +32,8 @@ public struct NodeProfile: Equatable, Sendable {
     public var isAdminExposed: Bool
     /// The node's only backups are on the disk of its data directory.
     public var hasBackupsOnDataDisk: Bool
+    /// Those of the node and of its cache nodes; sent since format 6.
+    public var limitations: Limitations = []
     /// The node's findings; nil before format 5.
     public var health: HealthReport?
 
@@ -64,7 +82,7 @@ public enum PeerNotice: Equatable, Sendable {
             out.append(field: Array(profile.publicURL.utf8))
             var flags: UInt8 = profile.isAdminExposed ? 1 : 0
             if profile.hasBackupsOnDataDisk { flags |= 2 }
-            out.append(flags)
+            out.append(flags | profile.limitations.rawValue)
             profile.health?.encode(into: &out)
         case .wantLog(let number, let function):
             out.append(90)
@@ -143,6 +161,7 @@ public enum PeerNotice: Equatable, Sendable {
             isAdminExposed: flags & 1 != 0,
             hasBackupsOnDataDisk: flags & 2 != 0
         )
+        profile.limitations = NodeProfile.Limitations(rawValue: flags)
         if cursor.offset < bytes.count { profile.health = try HealthReport(bytes, at: &cursor) }
         self = .profile(profile)
     }

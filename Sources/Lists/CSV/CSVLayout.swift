@@ -32,8 +32,11 @@ struct CSVLayout: Sendable {
     /// The columns of each row's own stream and topic.
     private(set) var scopes: ScopeColumns = ScopeColumns()
 
+    /// The columns of `ListOptions.attributeColumns`.
+    private(set) var attributes: [Int] = []
+
     /// Only addresses are read, apart from subscription states.
-    var isAddressOnly: Bool { roles.count { $0 != nil } == 1 && address >= 0 }
+    var isAddressOnly: Bool { roles.count { $0 != nil } == 1 && address >= 0 && attributes.isEmpty }
 
     /// Finds the columns of a sample, and says in `reading` what it found.
     init(
@@ -78,6 +81,9 @@ struct CSVLayout: Sendable {
             if scopes.isFound { useScopes() }
         }
         try findRef(names, options.ref)
+        for name in options.attributeColumns {
+            attributes.append(try Self.find(name, in: names, count: columnsCount))
+        }
         isEveryCell =
             column == nil && isAddressOnly && (header == nil || columnsCount == 1)
             && cells.isAllAddresses && !stateRoles.contains { $0.kind == .status }

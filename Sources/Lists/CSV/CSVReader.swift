@@ -233,10 +233,23 @@ struct CSVReader: Sendable {
                 add(state: looseWords, bytes, field)
             }
         }
+        if !people.isObserving, !layout.attributes.isEmpty { try addAttributes(bytes, extra) }
         do {
             try people.read(cells, line: line, into: &batch)
         } catch .notAddress where isOpen(address) {
             throw .openQuote
+        }
+    }
+
+    /// Adds the cells of attributes; a row that ends before one has an empty cell.
+    private mutating func addAttributes(_ bytes: Span<UInt8>, _ extra: Int) throws(RowFault) {
+        guard extra == 0 else { throw .tooManyFields }
+        for column in layout.attributes {
+            let field: CSVField? = fields.indices.contains(column) ? fields[column] : nil
+            if field?.quoting == .isOpen { throw .openQuote }
+            if field?.quoting == .goesOn { throw .textBehindQuote }
+            let cell: Span<UInt8> = bytes.extracting(field?.range ?? 0..<0)
+            try cells.add(attribute: cell, hasQuotes: field?.hasQuotes ?? false)
         }
     }
 

@@ -36,6 +36,8 @@ struct JSONRow: Sendable {
     private let column: String?
     /// The member of what the sender calls people; nil where it is not asked for.
     private let ref: String?
+    /// The members of attributes.
+    private let attributeColumns: [String]
     /// The list has characters beyond ASCII, all of them UTF-8.
     private let isUTF8: Bool
     private var cells = RowCells()
@@ -57,6 +59,7 @@ struct JSONRow: Sendable {
     init(_ options: ListOptions, isUTF8: Bool, _ states: inout ListStates) {
         column = options.column
         ref = options.ref
+        attributeColumns = options.attributeColumns
         stateMembers = JSONStates(&states)
         self.isUTF8 = isUTF8
     }
@@ -64,7 +67,7 @@ struct JSONRow: Sendable {
     /// Where the address lies in a row that is plainly `{"address":"..."}`; nil for every other.
     func plain(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Range<Int>? {
         var at = range.lowerBound
-        guard column == nil, hasScopes != true,
+        guard column == nil, hasScopes != true, attributeColumns.isEmpty,
             begins(bytes, &at, range.upperBound, with: "{\"address\":")
         else {
             return nil
@@ -86,7 +89,8 @@ struct JSONRow: Sendable {
         _ states: inout ListStates
     ) throws(RowFault) -> RowCells {
         cells.removeAll()
-        switch try value(bytes) {
+        let row: JSONValue = try value(bytes)
+        switch row {
         case .string(let text): cells.set(.address, text.utf8.span)
         case .object(let members):
             pick(members)
@@ -96,7 +100,27 @@ struct JSONRow: Sendable {
         }
         cells.hasScope = hasScopes == true
         if cells.text.span.extracting(cells[.address]).contains(0) { throw .nul }
+        for name in attributeColumns {
+            guard let member = Self.member(name, of: row) else {
+                cells.addAbsentAttribute()
+                continue
+            }
+            guard member.array == nil, member.members == nil else { throw .badAttribute }
+            let text: String = Self.text(member, isAddress: false) ?? ""
+            try cells.add(attribute: text.utf8.span)
+        }
         return cells
+    }
+
+    /// The member with this name, or else at this path of names between dots.
+    private static func member(_ path: String, of row: JSONValue) -> JSONValue? {
+        func find(_ name: String, in object: JSONValue?) -> JSONValue? {
+            object?.members?.first { CSVLayout.isSame($0.name, name) }?.value
+        }
+        if let found = find(path, in: row) { return found }
+        var found: JSONValue? = row
+        for name in path.split(separator: ".") { found = find(String(name), in: found) }
+        return found
     }
 
     /// The row as a tree.

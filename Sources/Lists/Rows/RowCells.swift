@@ -50,6 +50,8 @@ struct RowCells: Sendable {
     private(set) var otherAddresses: [Range<Int>] = []
     /// Cells that may hold the subscription state, by their column in `ListStates`.
     private(set) var states: [(column: Int, place: Range<Int>)] = []
+    /// Where the cells of attributes lie; see `AttributeCells`.
+    private(set) var attributes: Range<Int>?
     /// The name of the date's column says that it is the date of an opt-out.
     var hasOptOutDate: Bool = false
     /// The row names its own stream and topic.
@@ -86,6 +88,7 @@ struct RowCells: Sendable {
 
     mutating func removeAll() {
         isVerbatim = false
+        attributes = nil
         text.removeAll(keepingCapacity: true)
         places = InlineArray(repeating: 0..<0)
         if !otherAddresses.isEmpty { otherAddresses.removeAll(keepingCapacity: true) }
@@ -116,6 +119,31 @@ struct RowCells: Sendable {
             place = append(decoded.span, hasQuotes: hasQuotes)
         }
         states.append((column, place))
+    }
+
+    /// Adds the next attribute, in UTF-8 or Windows-1252; no other cell may come between two.
+    mutating func add(attribute bytes: Span<UInt8>, hasQuotes: Bool = false) throws(RowFault) {
+        let place: Range<Int>
+        if bytes.isUTF8 {
+            place = append(bytes, hasQuotes: hasQuotes)
+        } else {
+            let decoded = Self.decoded(western: bytes)
+            place = append(decoded.span, hasQuotes: hasQuotes)
+        }
+        guard place.count <= ListLimits.attributeBytes,
+            !text[place].contains(where: { $0 < 0x20 || $0 == 0x7F })
+        else { throw .badAttribute }
+        endAttribute(from: place.lowerBound, with: AttributeCells.end)
+    }
+
+    /// Adds the next attribute as one that the row does not have.
+    mutating func addAbsentAttribute() {
+        endAttribute(from: text.count, with: AttributeCells.absent)
+    }
+
+    private mutating func endAttribute(from start: Int, with byte: UInt8) {
+        text.append(byte)
+        attributes = (attributes?.lowerBound ?? start)..<text.count
     }
 
     private static func decoded(western bytes: Span<UInt8>) -> [UInt8] {
@@ -251,6 +279,8 @@ struct PeopleReader: Sendable {
             let topic: Range<Int> = batch.append(text.extracting(cells[.topic]))
             scope = ExportedScope(stream: stream, topic: topic, isCertain: cells.isUneditedExport)
         }
+        var attributes: Range<Int>?
+        if let place = cells.attributes { attributes = batch.append(text.extracting(place)) }
         let isStopped = isAudience && state.isOptOut
         func append(_ place: Range<Int>, isAlternative: Bool = false) {
             batch.rows.append(
@@ -264,7 +294,8 @@ struct PeopleReader: Sendable {
                     person: person,
                     ref: ref,
                     isStopped: isStopped,
-                    scope: scope
+                    scope: scope,
+                    attributes: attributes
                 )
             )
         }

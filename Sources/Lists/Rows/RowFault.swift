@@ -49,6 +49,10 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
     case notObject
     /// An exported exception that does not name the suppression that it overrides.
     case incompleteException
+    /// A cell of an attribute that a node would refuse.
+    case badAttribute
+    /// More fields than the header has, so that an attribute could come from another column.
+    case tooManyFields
 
     /// One line that says what is wrong and what to do; never a piece of a row.
     public var description: String {
@@ -80,6 +84,10 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
         case .nul: "a NUL byte in the address; save the list as UTF-8 text"
         case .incompleteException:
             "an exception needs the columns `overrides_stream` and `overrides_reason`; restore them"
+        case .badAttribute:
+            "an attribute must be one line of text of at most \(ListLimits.attributeBytes) bytes"
+        case .tooManyFields:
+            "more fields than columns, so its attributes are unclear; quote the separator in a cell"
         case .json(let error): "not JSON: \(error)"
         case .notObject: "not a JSON object; write {\"address\":\"...\"}"
         }

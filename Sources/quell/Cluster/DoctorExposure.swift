@@ -47,7 +47,21 @@ enum ExposureCheck {
         for tenant in checkup.tenants where !tenant.publicURL.hasPrefix("https://") {
             found.append(notHTTPS(tenant.publicURL, of: "tenant " + tenant.name))
         }
-        return found + notes(about: checkup)
+        return found + notes(about: checkup) + preconditions(of: checkup)
+    }
+
+    /// Every warning, and a few notes of each cause, however many tenants have rules.
+    private static func preconditions(of checkup: Checkup) -> [Finding] {
+        let all: [Finding] = checkup.unmetPreconditions.map { Finding($0) }
+        var found: [Finding] = all.filter { $0.kind != .note }
+        let notes = Dictionary(grouping: all.filter { $0.kind == .note }) { $0.cause ?? "" }
+        for (cause, same) in notes.sorted(by: { $0.key < $1.key }) {
+            found += same.prefix(5)
+            guard same.count > 5 else { continue }
+            let problem: String = "\(same.count - 5) more like these; see GET /v1/doctor"
+            found.append(Finding(kind: .note, problem: problem, cause: cause))
+        }
+        return found
     }
 
     /// At most two notes, however many tenants there are.

@@ -16,7 +16,8 @@ struct Check: ParsableCommand {
             --file checks a list of any length, in the formats that `quell import` reads, and \
             prints one line per recipient. With --into DIR, the command splits the list into \
             may-send.txt, must-not.txt and ask-again.txt. These files appear after the whole list \
-            is checked. Send only to may-send.txt.
+            is checked. Send only to may-send.txt. If rules deny or postpone messages, \
+            by-rule.csv has the rule and the reason for each.
 
             A recipient whom the list itself shows as opted out is denied. If Quell cannot tell \
             which value of a column means opt-out, it exits with code 64; pass --where, --only or \
@@ -60,6 +61,13 @@ struct Check: ParsableCommand {
     var tag: String?
     @Option(name: .long, help: "NAME=VALUE for the rules, such as country=DE. Can be repeated.")
     var attribute: [String] = []
+    @Option(
+        name: .long,
+        help: "With --file: NAME or NAME=COLUMN, an attribute from each row. Can be repeated."
+    )
+    var attributeColumn: [String] = []
+    @Flag(name: .long, help: "Name the rule of every denial, also when the output is piped.")
+    var explain: Bool = false
     @Flag(
         name: .long,
         help: "Spend no frequency cap and count no allows. Check again before you send."
@@ -80,7 +88,22 @@ struct Check: ParsableCommand {
         guard file != nil || !rows.strict && rows.only.isEmpty else {
             throw ValidationError("--only and --strict require --file.")
         }
-        _ = try attributes()
+        guard file != nil || attributeColumn.isEmpty else {
+            throw ValidationError("--attribute-column requires --file.")
+        }
+        _ = (try attributes(), try attributeColumns())
+    }
+
+    private func attributeColumns() throws -> [AttributeColumn] {
+        var names: Set<String> = Set(attribute.map { String($0.prefix { $0 != "=" }) })
+        return try attributeColumn.map { text in
+            guard let column = AttributeColumn(text), names.insert(column.name).inserted else {
+                throw ValidationError(
+                    "--attribute-column takes NAME or NAME=COLUMN, with each attribute once."
+                )
+            }
+            return column
+        }
     }
 
     private func attributes() throws -> MessageAttributes {
@@ -131,6 +154,7 @@ struct Check: ParsableCommand {
             message: message,
             tag: tag,
             attributes: try attributes(),
+            attributeColumns: try attributeColumns(),
             isPreview: preview,
             into: into,
             json: json
@@ -184,7 +208,7 @@ struct Check: ParsableCommand {
             if let reason = result.reason { line += "\t\(reason)" }
             if let since = result.since { line += " since \(since)" }
             if let notBefore = result.notBefore { line += "\tnot before \(notBefore)" }
-            if let rule = result.shownRule {
+            if let rule = (explain ? result.rule : result.shownRule) {
                 line += "\trule \(rule)" + (result.ruleReason.map { ": \($0)" } ?? "")
             }
             print(line)
@@ -203,7 +227,7 @@ struct Check: ParsableCommand {
                 ("reason", .maybe(result.reason)), ("since", .maybe(result.since)),
             ]
             if let notBefore = result.notBefore { members.append(("not_before", .text(notBefore))) }
-            if let rule = result.shownRule {
+            if let rule = (explain ? result.rule : result.shownRule) {
                 members += [("rule", .text(rule)), ("rule_reason", .maybe(result.ruleReason))]
             }
             return JSONText.object(members)

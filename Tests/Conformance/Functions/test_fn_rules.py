@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import pickle
+import subprocess
 import urllib.parse
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -19,7 +20,7 @@ from cluster import Cluster, Node, address, call, eventually, quell, split
 from fn import CACHE, admin, edit, fn, has_noted, printed
 from milter import MailServer, port_of
 from postfix_policy import ask as ask_postfix
-from rules import activate_for, new_tenant
+from rules import activate_for, deploy_country_rule, new_tenant
 from scripts import FIXTURES, needs_engine, project, run
 from scripts import deploy as deploy_folder
 
@@ -312,6 +313,156 @@ def test_attributes_and_reasons(four: Cluster, tmp_path: Path, language: str) ->
             "")]
     assert found[0][0] == "accept" and b"X-Quell-Attributes" not in found[0][2]
     assert len({result[0] for result in found}) == 3, found
+    assert found[1][0] == "discard" and found[2][0].startswith("451 4.3.0 Quell: not before 2")
+    lacks = f"(rule {name}: missing_attribute:country)"
+    assert found[2][0].endswith(lacks)
+    for node in (four.node, *four.caches):
+        with MailServer(port_of(node)) as server:
+            denied = server.send(f"{head}X-Quell-Attributes: country=DE\r\n\r\nHello\r\n".encode(),
+                                 one, bounce_rules="yes")
+        assert denied[0] == f"550 5.7.1 Quell: not allowed (rule {name}: no_consent)"
+        question = f"request=smtpd_access_policy\npolicy_context={acme}@marketing\nrecipient={one}"
+        reply = ask_postfix(node.entry["policy"], f"{question}\n\n".encode()).decode()
+        assert reply.startswith("action=DEFER_IF_PERMIT 4.3.0 ") and reply.endswith(lacks + "\n\n")
+    assert "lack the attribute country" in run("logs", name, "--cluster", four.file)
+
+
+def test_check_file_takes_attributes_from_columns(four: Cluster, tmp_path: Path) -> None:
+    """CSV and JSON give the same results, and ask-again.txt can be checked as it is."""
+    acme, key = new_tenant(four)
+    law = deploy_country_rule(four, tmp_path, "--tenant", acme)
+    rows = [("ann@example.com", "FR", 30), ("=uwe@example.com", "DE", 30),
+            ("kid@example.com", "Köln, Süd", 7), ("who@example.com", "", 30)] * 300
+    (tmp_path / "list.csv").write_bytes(("Land;Email;years\r\n" + "".join(
+        f'"{land}";{email};{age}\r\n' for email, land, age in rows)).encode("cp1252"))
+    (tmp_path / "list.json").write_text(json.dumps(
+        [{"email": email, "land": land or None, "years": age} for email, land, age in rows]))
+    columns = ("--attribute-column", "country=land", "--attribute-column", "age=years")
+
+    def check(file: str, *flags: str) -> subprocess.CompletedProcess:
+        return quell("check", "--file", tmp_path / file, "--stream", "marketing", *flags,
+                     env={"QUELL_URL": four.node.http, "QUELL_API_KEY": key})
+    out = tmp_path / "out"
+    for file in ("list.csv", "list.json"):
+        done = check(file, *columns, "--into", out)
+        assert done.returncode == 2 and done.stdout.startswith("300 may be sent, 600 must"), done
+        assert f"300 postponed by the rule {law}: missing_attribute:country" in done.stderr
+        assert (out / "may-send.txt").read_text() == "ann@example.com\n" * 300
+        assert (out / "must-not.txt").read_text() == "=uwe@example.com\nkid@example.com\n" * 300
+        assert [line.split(",")[:4] for line in (out / "by-rule.csv").read_text().splitlines()] == [
+            ["email", "decision", "rule", "rule_reason"]] + [
+            ["<=uwe@example.com>", "deny", law, "no_consent"],
+            ["kid@example.com", "deny", law, "too_young"],
+            ["who@example.com", "later", law, "missing_attribute:country"]] * 300
+        assert check(file, "--attribute-column", "country=lnad").returncode == 64
+    again = check("out/ask-again.txt", "--attribute-column", "age=years", "--attribute",
+                  "country=FR", "--into", out)
+    assert again.returncode == 0 and not (out / "by-rule.csv").exists(), again
+    (tmp_path / "bad.csv").write_text(
+        f"email,town,country\na@example.com,Ulm,DE\nb@example.com,Ulm, Donau,DE\n"
+        f"c@example.com,Ulm,{'x' * 129}\n")
+    done = check("bad.csv", "--attribute-column", "country")
+    assert (done.returncode, done.stdout) == (65, f"deny\ta@example.com\trule {law}: no_consent\n")
+    assert "bad.csv:3: more fields" in done.stderr and "bad.csv:4: an attribute" in done.stderr
+
+
+def said(cluster: Cluster, *words: object, code: int = 0, **more: object) -> str:
+    """The standard error of `quell fn`, as an admin unless `env` is given."""
+    target = () if "env" in more else ("--cluster", cluster.file)
+    done = quell("fn", *words, *target, **{**more, "env": {**CACHE, **more.get("env", {})}})
+    assert done.returncode == code, done
+    return done.stderr
+
+
+def findings(cluster: Cluster, name: str) -> list[tuple[str, str]]:
+    """The kinds and causes of what `quell doctor` finds about a function."""
+    found = json.loads(quell("doctor", "--json", "--cluster", cluster.file).stdout)["findings"]
+    return [(one["kind"], one["cause"]) for one in found if name in one["text"]]
+
+
+def test_a_deploy_says_what_it_does_to_rules(four: Cluster, tmp_path: Path) -> None:
+    """A shipped cap replaces no other rule unasked; listeners and cache nodes get a note."""
+    own = ("--tenant", new_tenant(four)[0])
+    folder = rule(tmp_path, "check", COUNTRY, TERMS, "&attributes.country=DE")
+    first = said(four, "deploy", folder, *own, "--message", "Law\x1b[2J")
+    assert "replaces" not in first and "requires country, which RESP and Postfix" in first
+    for flags in ((), ("--dry-run",), ("--canary", "10")):
+        refusal = said(four, "deploy", "--shipped", "cap", *own, *flags, code=64)
+        assert f"of {own[1]}/check (1.0.0, Law\\u001b[2J); pass --name" in refusal
+    for node in four.nodes:
+        env = {"QUELL_ADMIN_URL": node.admin, "QUELL_ADMIN_KEY": four.admin_key,
+               "QUELL_DEPLOYER_KEY": str(four.dir / "keys" / "deployer.key")}
+        eventually(lambda env=env: "cache nodes cannot count" in said(
+            four, "deploy", "--shipped", "cap", *own, "--name", "cap", "--dry-run", env=env),
+            "every voter knows of the cache node")
+    assert "replaces" not in said(four, "deploy", "--shipped", "cap", *own, "--name", "cap")
+    assert "replaces" in said(
+        four, "deploy", "--shipped", "cap", *own, "--name", "cap", "--message", "Again")
+    unmet = admin(four, four.node, "GET", "/v1/doctor").json()["unmet_preconditions"]
+    assert [(one["kind"], one["cause"]) for one in unmet if own[1] in one["problem"]] == [
+        ("note", "cap_on_cache_nodes"), ("note", "attribute_not_passed")]
+    assert ("note", "cap_on_cache_nodes") in findings(four, "frequency cap")
+    assert "replaces" in said(four, "deploy", "--shipped", "cap", *own, "--force")
+    assert "belongs to kind" in said(four, "deploy", folder, "--name", "preferences", code=78)
+
+
+def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: Path) -> None:
+    """Not by a deploy, a promotion or a rollback; an optional secret stops nothing."""
+    acme = new_tenant(four)[0]
+    source = 'export default { fetch: () => new Response("ok") };'
+
+    def version(secrets: str) -> Path:
+        more = f"{SUPPRESSES}callers: [{{proof: function, tenant: {acme}}}]\nsecrets: [{secrets}]"
+        folder = project(tmp_path / secrets, "old", source, more)
+        (folder / "fixtures" / "smoke.http").write_text("POST ok\n")
+        return folder
+
+    def status() -> int:
+        return call(four.node.http, "POST", "/f/old/", b"").status
+    said(four, "secret", "set", "FIRST", "--tenant", acme, stdin="one")
+    said(four, "secret", "set", "NEXT", "--tenant", "demo", stdin="of another tenant")
+    assert said(four, "deploy", version("FIRST")) == ""
+    for flags in ((), ("--dry-run",)):
+        text = said(four, "deploy", version("NEXT"), *flags, code=64)
+        assert "replaces version" in text and f"secret set NEXT --tenant {acme}" in text
+    assert "NEXT is not set" in said(four, "deploy", version("NEXT"), "--shadow", "1")
+    assert "NEXT is not set" in said(four, "promote", "old", code=1)
+    assert status() == 200
+    said(four, "deploy", version("NEXT"), "--force")
+    assert status() == 503 and findings(four, "NEXT") == [("warning", "secret_unset")]
+    said(four, "secret", "set", "NEXT", "--tenant", acme, stdin="two")
+    assert said(four, "secret", "rm", "FIRST", "--tenant", acme) == ""
+    assert "FIRST is not set" in said(four, "rollback", "old", code=64)
+    assert said(four, "secret", "rm", "NEXT", "--tenant", "demo") == ""
+    assert "NEXT is in use by old" in said(four, "secret", "rm", "NEXT", "--tenant", acme)
+    said(four, "rm", "old")
+    said(four, "deploy", project(tmp_path, "optional", source))
+    assert "note: the secret MAYBE is not set" in said(
+        four, "deploy", project(tmp_path, "optional", source, "secrets: [MAYBE]"))
+    assert findings(four, "MAYBE") == [("note", "secret_unset")]
+    said(four, "rm", "optional")
+
+
+def test_a_plan_reveals_nothing_about_other_tenants(four: Cluster, tmp_path: Path) -> None:
+    """Neither their secrets, nor their rules, nor that they exist."""
+    acme, shop = new_tenant(four)[0], new_tenant(four)[0]
+    env = pipeline(four, acme, "probe,check")
+    source = 'export default { fetch: () => new Response("ok") };'
+
+    def preview(manifest: str) -> str:
+        folder = project(tmp_path / str(hash(manifest)), "probe", source, manifest)
+        if "proof" in manifest:
+            (folder / "fixtures" / "smoke.http").write_text("POST ok\n")
+        return said(four, "deploy", folder, "--dry-run", env=env)
+    verifies = SUPPRESSES + "callers: [{proof: function, tenant: %s}]\nsecrets: [THEIRS]"
+    manifests = ["secrets: [THEIRS]", verifies % shop, verifies % "nobody"]
+    before = [preview(one) for one in manifests]
+    said(four, "secret", "set", "THEIRS", "--tenant", shop, stdin="private")
+    assert [preview(one) for one in manifests] == before and before[1:] == ["", ""]
+    assert f"not set for the tenant {acme}" in before[0]
+    said(four, "deploy", "--shipped", "cap", "--tenant", shop, "--message", "private")
+    text = said(four, "deploy", "--shipped", "cap", "--tenant", shop, "--dry-run", env=env)
+    assert "not compared" in text and "private" not in text
 
 
 @pytest.mark.parametrize("more, cause", [

@@ -1,12 +1,10 @@
 """`quell fn new`, `build` and `test` for TypeScript and JavaScript. No test here needs a node."""
 
-import datetime
 import json
 import os
 import re
 import shutil
 import subprocess
-import zoneinfo
 from pathlib import Path
 
 import pytest
@@ -273,21 +271,26 @@ def test_node_agrees_with_the_cases():
     assert done.returncode == 0, done.stderr
 
 
-def test_time_zones_agree_with_the_system(tmp_path):
-    """Offsets in both hemispheres, twice a day for a year."""
-    times = range(1_798_761_600, 1_798_761_600 + 365 * 86_400, 86_400 // 2)
-    names = ["UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kathmandu"]
-    wanted = {name: [int(datetime.datetime.fromtimestamp(time, zoneinfo.ZoneInfo(name))
-                         .utcoffset().total_seconds()) // 60 for time in times] for name in names}
-    folder = project(tmp_path, "zones", OK)
-    (folder / "src" / "zones.test.ts").write_text(f"""import {{ assert, test }} from "quell:test";
-        import {{ TimeZone }} from "quell";
-        for (const [name, offsets] of Object.entries({json.dumps(wanted)})) test(name, () => {{
-          const zone = new TimeZone(name);
-          offsets.forEach((offset, at) =>
-            assert.equal(zone.offset(({times.start} + at * {times.step}) * 1000), offset));
-        }});""")
-    assert run("test", folder).count("\tpassed\t") == 1 + len(names)
+@pytest.mark.parametrize("manifest, body", [
+    ("sees: [address]", """
+        const { address } = message({ address: " <Zoë+X@Bücher.Example.> " });
+        assert.deepEqual(address, { local: "zoë+x", domain: "xn--bcher-kva.example" });
+        assert.equal(message({ address: "a@faß.de" }).address.domain, "xn--fa-hia.de");
+        assert.throws(() => message({ address: "nobody" }), /not an e-mail address/);
+        assert.throws(() => message({ tag: "may" }).tag, /add `tag` to `sees`/);
+        assert.throws(() => message().attributes, /add `attributes` to `sees`/);"""),
+    ("sees: [tenant, attributes]", """
+        assert.throws(() => message({ address: "a@example.com" }).address, /sees: .address./);
+        const { tenant, attributes } = message({ attributes: { country: "DE", plan: "" } });
+        assert.deepEqual([tenant, Object.keys(attributes)], ["demo", ["country"]]);
+        assert.equal(attributes.constructor, undefined);""")], ids=["address", "context"])
+def test_a_test_message_is_what_a_node_passes(tmp_path, manifest, body):
+    """Also at the top level of a test file."""
+    folder = project(tmp_path, "check", 'export default { check: () => "allow" };', manifest)
+    (folder / "src" / "index.test.js").write_text(
+        f'import {{ assert, message, test }} from "quell:test";\n'
+        f'function body() {{ {body} }}\nbody();\ntest("message", body);')
+    assert run("test", folder).count("\tpassed\t") == 2
 
 
 def test_warm_calls_keep_memory_flat(tmp_path):

@@ -122,13 +122,15 @@ struct BuiltFunction {
     func packed(
         _ deployerKey: [UInt8]?,
         message: String? = nil,
-        tenant: String? = nil
+        tenant: String? = nil,
+        name: String? = nil
     ) throws(Failure) -> PackedFunction {
         do throws(NodeFailure) {
             let packed = try project.packed(
                 wasm,
                 message: message,
                 tenant: tenant,
+                name: name,
                 deployerKey: deployerKey
             )
             if project.entry == nil { FaultNames.keep(names, of: packed.digest) }

@@ -62,6 +62,8 @@ struct VersionNote: ParsableArguments {
         help: "Tenant that owns the function, which is then named TENANT/NAME. (default: all)"
     )
     var tenant: String?
+    @Option(name: .long, help: "Name of the function in the cluster. (default: from function.yaml)")
+    var name: String?
 }
 
 /// What a deploy has come to.
@@ -154,10 +156,11 @@ struct Deployer {
 
     /// Publishes, waits, activates, probes.
     ///
-    /// - Parameter trial: what to do with it beside what serves; nil: it serves.
+    /// With `trial` it runs beside the active version; with `isForced` it may lack a secret.
     func deploy(
         _ packed: PackedFunction,
-        _ trial: (kind: FunctionTrial, percent: Int)? = nil
+        _ trial: (kind: FunctionTrial, percent: Int)? = nil,
+        isForced: Bool = false
     ) throws(Failure) -> Deployment {
         let published = try doors.call { client throws(ClientError) in
             try client.publishFunction(packed.bytes)
@@ -176,7 +179,11 @@ struct Deployer {
             }
         }
         return try change { client throws(ClientError) in
-            try client.activateFunction(published.name, digest: published.digest)
+            try client.activateFunction(
+                published.name,
+                digest: published.digest,
+                isForced: isForced
+            )
         }
     }
 
@@ -315,6 +322,9 @@ struct FnDeploy: ParsableCommand {
             command then confirms that every worker thread of every node runs it. Exit code 2: the \
             version is active, but a live node does not run it yet.
 
+            The command names the version that it replaces, and what the cluster lacks for the new \
+            one, such as a secret.
+
             With --canary or --shadow, the current version stays active; see `quell fn canary` and \
             `quell fn shadow`. The first version of a function has nothing to run beside, so \
             deploy it without these flags, unless it is a rule, `preferences` or `unsubscribe`.
@@ -324,6 +334,7 @@ struct FnDeploy: ParsableCommand {
               quell fn deploy greet/.build/greet.qfn
               quell fn deploy greet --canary 10 --message "Shorter page"
               quell fn deploy --shipped webhook
+              quell fn deploy --shipped cap --name cap
             """
     )
     @Argument(help: "Directory that contains function.yaml, or a .qfn file.")
@@ -344,8 +355,16 @@ struct FnDeploy: ParsableCommand {
         help: "Deploy as a shadow that also runs on this percentage of requests, for comparison."
     )
     var shadow: Int?
-    @Flag(name: .long, help: "Build, test and sign the version, but do not upload it.")
+    @Flag(name: .long, help: "Build and test the version, and print what a deploy would do.")
     var dryRun: Bool = false
+    @Flag(
+        name: .long,
+        help: """
+            Replace a working version with one that lacks a required secret, or another rule with \
+            a shipped one.
+            """
+    )
+    var force: Bool = false
 
     func validate() throws {
         guard (folder == nil) != (shipped == nil) else {
@@ -369,11 +388,18 @@ struct FnDeploy: ParsableCommand {
                     shipped,
                     message: note.message,
                     tenant: note.tenant,
+                    as: note.name,
                     deployerKey: try options.key()
                 )
             } else {
                 try FnFolder.parse(["--", folder ?? ""]).packed(options, note)
             }
+        try DeployPreview(
+            packed: packed,
+            isTrial: canary != nil || shadow != nil,
+            isShipped: shipped != nil,
+            isForced: force
+        ).report(doors, isDryRun: dryRun)
         guard !dryRun else {
             let effect: String =
                 "This will upload and deploy the version \(packed.digest.prefix(12))."
@@ -382,7 +408,7 @@ struct FnDeploy: ParsableCommand {
         let trial =
             canary.map { (kind: FunctionTrial.canary, percent: $0) }
             ?? shadow.map { (kind: FunctionTrial.shadow, percent: $0) }
-        try Deployer(doors).deploy(packed, trial).report(isJSON: json)
+        try Deployer(doors).deploy(packed, trial, isForced: force).report(isJSON: json)
     }
 }
 
@@ -406,11 +432,13 @@ struct FnRollback: ParsableCommand {
         help: "Digest of a published version, at least 8 digits. (default: the previous version)"
     )
     var to: String?
+    @Flag(name: .long, help: "Roll back even to a version that lacks a required secret.")
+    var force: Bool = false
     @OptionGroup var change: FnChange
 
     func run() throws {
         try change.run { client throws(ClientError) in
-            try client.rollBackFunction(name, to: to)
+            try client.rollBackFunction(name, to: to, isForced: force)
         }
     }
 }
@@ -505,13 +533,14 @@ extension FnFolder {
         guard folder.hasSuffix(".qfn") else {
             let key = try options.key()
             return try BuiltFunction(try project())
-                .proved(key, message: note.message, tenant: note.tenant)
+                .proved(key, message: note.message, tenant: note.tenant, name: note.name)
         }
         var packed: PackedFunction
         do throws(NodeFailure) {
             packed = try PackedFunction(prebuilt: folder)
             packed.tryFullBatch(path: folder)
             let built = packed.digest
+            if let name = note.name { try packed.rename(to: name) }
             if let tenant = note.tenant { try packed.assign(to: tenant) }
             if let message = note.message { try packed.say(message) }
             if packed.digest != built { FaultNames.keep(from: built, of: packed.digest) }
@@ -531,6 +560,7 @@ extension BuiltFunction {
         _ deployerKey: [UInt8],
         message: String? = nil,
         tenant: String? = nil,
+        name: String? = nil,
         reports: [FixtureReport]? = nil
     ) throws(Failure) -> PackedFunction {
         let all: [FixtureReport]
@@ -546,6 +576,6 @@ extension BuiltFunction {
                 "\(project.folder)/\(report.name): \(problem); nothing was deployed"
             )
         }
-        return try packed(deployerKey, message: message, tenant: tenant)
+        return try packed(deployerKey, message: message, tenant: tenant, name: name)
     }
 }

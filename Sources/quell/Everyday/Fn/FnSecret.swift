@@ -128,6 +128,11 @@ struct FnSecret: ParsableCommand {
                 try client.removeSecret(tenant: tenant, name: name)
             }
             options.register.say(done, "deleted the secret \(name)", piped: "\(name) is forgotten")
+            guard !done.usedBy.isEmpty else { return }
+            note(
+                "warning: \(name) is in use by \(done.usedBy.joined(separator: ", ")), whose calls "
+                    + "may now fail; see `quell doctor`"
+            )
         }
     }
 }

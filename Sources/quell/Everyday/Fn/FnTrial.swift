@@ -133,7 +133,7 @@ struct FnPromote: ParsableCommand {
     )
     @Argument(help: "Name of the function.")
     var name: String
-    @Flag(name: .long, help: "Promote a version that is broken somewhere, or that allowed more.")
+    @Flag(name: .long, help: "Promote a version that is broken, allowed more, or lacks a secret.")
     var force: Bool = false
     @OptionGroup var change: FnChange
 

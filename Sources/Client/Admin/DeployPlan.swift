@@ -1,0 +1,48 @@
+// What a node says about a version before it is deployed.
+
+import Wire
+
+/// The effect of activating a version.
+package struct DeployPlan: Sendable {
+    /// A version that runs now under the same name.
+    package struct Replaced: Sendable {
+        package let digest: String
+        /// Its `version` in function.yaml, and its deploy message; each may be empty.
+        package let labels: [String]
+        /// False for a canary or shadow.
+        package let isActive: Bool
+        /// It has the same limits and permissions as the new version.
+        package let hasSameManifest: Bool
+    }
+
+    package let replaced: [Replaced]
+    /// What the cluster lacks for the version.
+    package let unmet: [HealthRow]
+    /// Why the node would activate the version only with `force`.
+    package let refusal: String?
+}
+
+extension QuellClient {
+    /// The plan for a version with this signed manifest; nil from a node of 0.4.0 or earlier.
+    package func planFunction(manifest: String) throws(ClientError) -> DeployPlan? {
+        let answer: Answer = try exchange(
+            Request(post: "/v1/functions/plan") { $0.field("manifest", manifest) }
+        )
+        if answer.status == 404 { return nil }
+        guard answer.status == 200 else { throw refusal(answer) }
+        let json: JSONValue = try json(answer)
+        guard let replaced = json["replaces"]?.array else { throw unexpected("replaces") }
+        return DeployPlan(
+            replaced: replaced.map { (row: JSONValue) -> DeployPlan.Replaced in
+                DeployPlan.Replaced(
+                    digest: row["digest"]?.string ?? "",
+                    labels: [row["version"]?.string ?? "", row["message"]?.string ?? ""],
+                    isActive: row["active"]?.bool == true,
+                    hasSameManifest: row["same_manifest"]?.bool == true
+                )
+            },
+            unmet: (json["unmet"]?.array ?? []).map(HealthRow.init),
+            refusal: json["refusal"]?.string
+        )
+    }
+}
