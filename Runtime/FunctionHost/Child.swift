@@ -1,13 +1,14 @@
 // Work that may end the process that does it: trying an engine, compiling a stranger's module.
 //
 // The program runs itself with a hidden verb. The child gets the standard descriptors and no
-// others, no variable but the engine's hash and, when it compiles, little processor time and
+// others, no variables but the engine's identity and, when it compiles, little processor time and
 // address space; it says what is wrong on its standard error, which goes to a file, and by how it
 // ends.
 
 import ChildProcess
 import Foundation
 import Glibc
+import Synchronization
 
 /// A child process, from its start to its end.
 struct Child {
@@ -54,11 +55,15 @@ struct Child {
     }
 
     private func start(_ command: [String], _ words: String) throws(LoadError) -> pid_t {
+        let verified: String = EngineLibrary.verifiedFile.withLock { $0 }
         do {
             return try ChildProcess.start(
                 program,
                 arguments: command,
-                environment: ["\(EngineLibrary.digestVariable)=\(EngineLibrary.requiredDigest)"],
+                environment: [
+                    "\(EngineLibrary.digestVariable)=\(EngineLibrary.requiredDigest)",
+                    "\(EngineLibrary.verifiedVariable)=\(verified)",
+                ],
                 streams: .creating(words)
             )
         } catch { throw .engine("\(program): cannot be started as a child process") }
@@ -85,6 +90,8 @@ public enum ChildWork {
         guard words.count >= 3, let profile = Profile(rawValue: words[2]),
             let library = EngineLibrary.find(executable: "/", override: words[1])
         else { throw .engine("called with invalid arguments") }
+        let verified: String? = ProcessInfo.processInfo.environment[EngineLibrary.verifiedVariable]
+        EngineLibrary.verifiedFile.withLock { $0 = verified ?? "" }
         switch (words[0], words.count) {
         case ("probe", 5):
             guard let slots = Int(words[3]), let bytes = Int(words[4]) else {

@@ -4,12 +4,15 @@
 //     (.build/wasmtime, where Scripts/setup.sh puts it), else in ../lib/quell
 //
 // The library runs in our process with all that we hold, so its SHA-256 is compared before it is
-// loaded, and what is loaded is the very file that was read, through its descriptor.
+// loaded, and what is loaded is the very file that was read, through its descriptor. Hashing
+// its 30 MB takes longer than compiling most functions, so a process and its children hash an
+// unchanged file only once.
 
 import CWasmtime
 import Crypto
 import Foundation
 import FunctionKit
+import Synchronization
 
 /// The library on disk.
 public struct EngineLibrary: Sendable {
@@ -36,6 +39,11 @@ public struct EngineLibrary: Sendable {
     static var label: String {
         requiredDigest == digest ? version : "sha256:\(requiredDigest.prefix(12))"
     }
+
+    /// The variable in which a child process receives its parent's `verifiedFile`.
+    static let verifiedVariable: String = "QUELL_WASM_ENGINE_VERIFIED"
+    /// The identity of the file that last had the required hash; empty before the first.
+    static let verifiedFile: Mutex<String> = Mutex("")
 
     /// Absolute path.
     public let path: String
@@ -87,12 +95,23 @@ public struct EngineLibrary: Sendable {
         }
     }
 
+    /// Device, inode, size and change time. Any write changes the time, and no user can set it.
+    private static func identity(of file: FileHandle) -> String? {
+        var facts: stat = stat()
+        guard unsafe fstat(file.fileDescriptor, &facts) == 0 else { return nil }
+        let time: timespec = facts.st_ctim
+        return "\(facts.st_dev):\(facts.st_ino):\(facts.st_size):\(time.tv_sec).\(time.tv_nsec)"
+    }
+
     /// The file, read and found to be ours.
     private func opened() throws(LoadError) -> FileHandle {
         let file: FileHandle
+        let identity: String?
         let read: Data?
         do {
             file = try FileHandle(forReadingFrom: URL(filePath: path))
+            identity = Self.identity(of: file)
+            if identity == Self.verifiedFile.withLock({ $0 }) { return file }
             read = try file.read(upToCount: Limits.libraryBytes)
         } catch { throw .engine("\(path): cannot be read") }
         let found = hexText(Array(SHA256.hash(data: read ?? Data())))
@@ -108,6 +127,7 @@ public struct EngineLibrary: Sendable {
                     + "patched library (its SHA-256 is \(found))"
             )
         }
+        Self.verifiedFile.withLock { $0 = identity ?? "" }
         return file
     }
 }

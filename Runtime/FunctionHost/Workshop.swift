@@ -33,6 +33,7 @@ public final class Workshop: Sendable {
             )
         else { throw .engine("no wasm engine; Scripts/setup.sh installs it") }
         let slots = 16 + settings.loops * Limits.slotsPerLoopCount
+        try library.verify()
         let profile = try Workshop.choose(library, settings, slots)
         try library.load()
         engine = try Engine(profile: profile, slots: slots)
