@@ -12,7 +12,7 @@ private enum Arrival {
     case link(Int, Int)
 }
 
-/// Plays one seed. No node gets a tick, so the retry after 30 s cannot help.
+/// Plays one seed without ticks, so that the retry after 30 s cannot help.
 private func join(seed: UInt64) -> RolloutStory {
     var chance: SplitMix = SplitMix(seed: seed)
     var story: RolloutStory = RolloutStory(5)
@@ -27,9 +27,9 @@ private func join(seed: UInt64) -> RolloutStory {
         for other in 1..<site { arrivals.append(.link(site, other)) }
     }
     while !(arrivals.isEmpty && story.mail.isEmpty && story.preparations.isEmpty) {
-        let choice: UInt64 = chance.next() % 8
+        let choice: Int = chance.below(8)
         if choice == 0, !arrivals.isEmpty {
-            story.take(arrivals.remove(at: Int(chance.next() % UInt64(arrivals.count))))
+            story.take(arrivals.remove(at: chance.below(arrivals.count)))
         } else if choice == 1, !story.preparations.isEmpty {
             let (site, digest, hadKey) = story.preparations.removeFirst()
             story.step(site, .prepared(digest, failure: hadKey ? nil : "unknown key"))

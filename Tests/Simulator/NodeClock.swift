@@ -13,7 +13,7 @@ struct NodeClock {
     /// A step of up to an hour in either direction, in milliseconds.
     static func someStep(_ dice: inout Dice) -> Int64 { Int64(dice.below(7_200_001)) - 3_600_000 }
 
-    /// The time of day is set. More than a second forward may be the end of a pause.
+    /// Sets the time of day; more than a second forward may be the end of a pause.
     mutating func step(byMillis millis: Int64) {
         if millis > 1_000 { steppedNanos += UInt64(millis) * millisecond }
     }

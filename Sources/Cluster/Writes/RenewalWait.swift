@@ -7,7 +7,7 @@
 public struct RenewalWait: Sendable {
     /// When the lease would have expired in running time, but at most `leaseWaitNanos` ahead.
     private var deadline: Deadline?
-    /// When it expires on the lease clock. A lease that is withdrawn earlier causes no wait.
+    /// When it expires on the lease clock; a lease that is withdrawn earlier causes no wait.
     private var expiryNanos: UInt64 = 0
 
     /// Starts without having seen a valid lease.
