@@ -12,11 +12,15 @@ import pathlib
 import re
 import sys
 import textwrap
+from datetime import datetime, timezone
+from zoneinfo import ZoneInfo
 
 BUILT = pathlib.Path(__file__).resolve().parents[1] / ".build" / "python"
 ZONES = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else BUILT / "tzdata") / "zoneinfo"
 AREAS = ["Africa/", "America/", "Antarctica/", "Asia/", "Atlantic/", "Australia/", "Etc/",
          "Europe/", "Indian/", "Pacific/"]
+# The table has no history: it is right from this year on.
+FIRST_YEAR = 2027
 NAME = r"(?:<[^>]+>|[A-Za-z]{3,})"
 TIME = r"([+-]?\d+(?::\d+)?)"
 
@@ -43,7 +47,20 @@ def rule(name):
     for change in (begin, end):
         day, _, clock = change.partition("/")
         words += [*day.lstrip("M").split("."), minutes(clock, 120)]
-    return ",".join(map(str, words))
+    return ",".join(map(str, words + shifted_until(name, offset + shift)))
+
+
+def shifted_until(name: str, shifted: int) -> list[int]:
+    """A day from which the yearly changes apply, if the clock stays shifted before it."""
+    with (ZONES / name).open("rb") as file:
+        zone = ZoneInfo.from_file(file)
+    days = []
+    for year in range(FIRST_YEAR, FIRST_YEAR + 10):
+        seasons = [datetime(year, month, 1, tzinfo=timezone.utc) for month in (1, 7)]
+        if any(one.astimezone(zone).utcoffset().total_seconds() != shifted * 60 for one in seasons):
+            break
+        days = [int(seasons[1].timestamp()) // 86_400]
+    return days
 
 
 def key(name: str) -> str:
@@ -79,12 +96,13 @@ def main():
     print(f"""\
 // Written by Scripts/zones.py from the IANA time zone database, {release}: do not edit.
 //
-//     rule    minutes east of UTC [, shift, change, change]
+//     rule    minutes east of UTC [, shift, change, change [, day]]
 //     place   "0" + the area's number (10 without one) | the rest of the name | the rule's offset
 //
 // A change is month, week, weekday and minute. The clock is shifted from the first one of a year
-// to the second. Week 5 is the last of its month, weekday 0 is Sunday. An offset in `rules` has two
-// characters: "0" + offset / 26, and "A" + offset % 26.
+// to the second. Week 5 is the last of its month, weekday 0 is Sunday. Before `day`, counted from
+// 1970, the clock stays shifted. An offset in `rules` has two characters: "0" + offset / 26, and
+// "A" + offset % 26.
 
 extension Zone {{
 {properties}

@@ -6,8 +6,8 @@
 
 /// The clock of a place.
 public struct Zone: Sendable {
-    /// Minutes east of UTC, the shift, and its two changes (ZoneTable.swift); zeros without one.
-    private var rule = InlineArray<10, Int32>(repeating: 0)
+    /// Minutes east of UTC, the shift, its two changes and a day (ZoneTable.swift); or zeros.
+    private var rule = InlineArray<11, Int32>(repeating: 0)
 
     /// Looks a place up.
     ///
@@ -60,6 +60,7 @@ public struct Zone: Sendable {
         let usual = Int64(rule[0]) &* 60
         let shift = Int64(rule[1]) &* 60
         guard shift != 0 else { return usual }
+        if seconds < Int64(rule[10]) &* 86_400 { return usual &+ shift }
         let year = Zone.year(Int32(truncatingIfNeeded: seconds / 86_400))
         let begin = change(year, 2) &- usual
         let end = change(year, 6) &- usual &- shift

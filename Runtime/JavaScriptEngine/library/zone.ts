@@ -10,7 +10,7 @@ interface Clock {
 }
 
 export class TimeZone {
-  /** Minutes east of UTC; with daylight saving time, also the shift and the two changes. */
+  /** Minutes east of UTC; with daylight saving time, the rest as in ZoneTable.swift. */
   private readonly rule: number[];
 
   constructor(readonly name: string) {
@@ -31,6 +31,7 @@ export class TimeZone {
   offset(time: Date | number = Date.now()): number {
     const [standard, shift] = this.rule;
     if (!shift) return standard;
+    if (Number(time) < this.rule[10] * DAY) return standard + shift;
     const year = new Date(time).getUTCFullYear();
     const begin = this.change(year, 2) - standard * MINUTE;
     const end = this.change(year, 6) - (standard + shift) * MINUTE;

@@ -15,8 +15,8 @@ from scripts import needs_engine, project, run
 
 sys.path.append(str(ROOT / ".build" / "python"))
 WEEK = 7 * 86_400
-# Ten years from 2027 on.
-WEEKS = range(1_798_761_600, 1_798_761_600 + 520 * WEEK, WEEK)
+# 2027 to 2035. For 2036, tzdata predicts a change in Palestine that follows no yearly rule.
+WEEKS = range(1_798_761_600, 1_798_761_600 + 469 * WEEK, WEEK)
 UNKNOWN = ["Asia/Calcutt", "Asia/Calcuttaa", "asia/calcutta", "Calcutta", "3Calcutta", "Asia/",
            "Europe/UTC", "Asia/Calcutta0A", "Zulu0", "!"]
 CLOCKS = """
