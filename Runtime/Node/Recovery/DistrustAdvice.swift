@@ -8,6 +8,7 @@ import NodeCatalog
 import NodeConfig
 import NodeShared
 import Servers
+import Storage
 import Suppression
 
 extension NodeLoop {
@@ -64,7 +65,9 @@ extension NodeLoop {
     /// Logs the command that ends a lasting distrust; called once a tick.
     func logDistrust(now: UInt64) {
         logCommonDowntime(now: now)
-        let found: Distrust? = peers.isEvicted ? nil : distrust
+        var found: Distrust? = peers.isEvicted ? nil : distrust
+        // Mounting the witness's disk comes before accepting a loss, and the log says so already.
+        if found?.state == .tooFewTrusted, witnesses.isOverdue { found = nil }
         guard absences.isAdviceDue(found?.command, now: now), let found else { return }
         log.warning("the cluster needs an operator", ["cause": found.problem, "help": found.next])
     }

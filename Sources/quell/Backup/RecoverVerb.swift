@@ -175,6 +175,17 @@ extension RecoveryState {
     /// For a sentence.
     fileprivate var moment: String { wholeUntil ?? "an unknown moment" }
 
+    /// The released line that precedes `recover accept` in a pipe, without the steps that cannot
+    /// help.
+    private var pipedPreparation: String {
+        var steps: [String] = []
+        if distrust?.absent.isEmpty != true { steps.append("start all voters") }
+        if distrust?.next.contains("quell recover hold") != false {
+            steps.append("to import the missing opt-outs, first: quell recover hold")
+        }
+        return steps.isEmpty ? "" : steps.joined(separator: "; ") + "\n"
+    }
+
     fileprivate func say() {
         if let lost {
             let names = lost.names.joined(separator: ", ")
@@ -183,7 +194,7 @@ extension RecoveryState {
                 piped: "NO MAJORITY: \(names) missing; nobody is allowed"
             )
             // A voter with a new disk is missing, although its node is running.
-            if let distrust, distrust.absent.sorted() != lost.names {
+            if let distrust, !lost.names.allSatisfy(distrust.absent.contains) {
                 return print("Next: \(distrust.next).", piped: distrust.next)
             }
             return print(
@@ -213,17 +224,15 @@ extension RecoveryState {
             let next: String = distrust?.next ?? "run `quell recover accept`"
             return print(
                 "Next: \(next).",
-                piped: (distrust.map { $0.next + "\n" } ?? "")
+                piped: pipedPreparation
                     + "to go on with those that run, and without it: quell recover accept"
             )
         }
         guard isClosed else {
             let idle: String = "nothing waits to be accepted"
             guard let distrust else { return print("The cluster needs no recovery.", piped: idle) }
-            return print(
-                "Note: \(distrust.problem).\nNext: \(distrust.next).",
-                piped: "\(idle)\n\(distrust.problem): \(distrust.next)"
-            )
+            print("No recovery is waiting to be accepted.", piped: idle)
+            return note("\(distrust.problem): \(distrust.next)")
         }
         print(
             "PAUSED: no check returns allow, because opt-outs since \(moment) may be " + "missing.",

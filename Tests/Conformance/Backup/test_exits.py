@@ -57,7 +57,9 @@ def test_old_copies(fresh):
     alive(second)
     for node in nodes:
         eventually(lambda node=node: named(node) == "quell voters replace n2", "replace is named")
-        advice = run(node, "recover").stdout + run(node, "doctor").stdout
+        told = run(node, "recover")
+        assert (told.returncode, told.stdout) == (0, "nothing waits to be accepted\n"), told
+        advice = told.stderr + run(node, "doctor").stdout
         assert advice.count("quell voters replace n2") == 2 and "recover hold" not in advice
 
     use_copy(third, old[1])
@@ -115,7 +117,8 @@ def test_a_moved_replica_and_a_corrected_clock(fresh, tmp_path):
     (clock := Steps(tmp_path)).set_ahead(-3600)
     alive(second, clock.env | {"QUELL_MAX_OFFLINE_ACTION": "hold"})
     eventually(lambda: "offline for long" in why_unready(second), "the restart looks long")
-    eventually(lambda: "start or reconnect n1;" in run(third, "recover").stdout, "n1 is named")
+    eventually(lambda: "start or reconnect n1;" in run(third, "doctor").stdout, "n1 is named")
+    assert "\nstart all voters\n" in run(third, "recover").stdout
     clock.set_ahead(0)
     for node in second, third:
         node.wait_ready()
