@@ -60,6 +60,16 @@ struct TidyTests {
         }
     }
 
+    // ArgumentParser derives a missing name by reflection, at every start and for every command.
+    @Test("every command states its name")
+    func commandNames() {
+        for file in tree.swift(under: "Sources/quell") {
+            for rest in file.text.split(separator: "CommandConfiguration(").dropFirst() {
+                #expect(rest.drop(while: \.isWhitespace).hasPrefix("commandName:"), "\(file.path)")
+            }
+        }
+    }
+
     @Test("only the listed files read a clock directly")
     func clocks() {
         for file in production where file.isUnder("Runtime", "Sources/Cluster") {

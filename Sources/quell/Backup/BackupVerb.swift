@@ -16,6 +16,7 @@ import Node
 
 struct Backup: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "backup",
         abstract: "Back up the cluster, or check existing backups.",
         discussion: """
             One node creates the backup while it keeps serving, and tests it with a trial restore. \

@@ -10,6 +10,7 @@ import Token
 
 struct Recover: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "recover",
         abstract: "Resume sending after a restore or the loss of a majority of voters.",
         discussion: """
             After `quell restore`, the cluster accepts opt-outs but fails closed: a check returns \
@@ -69,6 +70,7 @@ struct Recover: ParsableCommand {
         private static let leaseWaitSeconds: Double = 5
 
         static let configuration = CommandConfiguration(
+            commandName: "accept",
             abstract: "Accept that opt-outs may be missing and allow sending again.",
             discussion: """
                 Recipients who opted out after the backup will receive mail again unless you have \
@@ -107,6 +109,7 @@ struct Recover: ParsableCommand {
 
     struct Hold: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "hold",
             abstract: "Make the cluster fail closed after restoring all disks from snapshots.",
             discussion: """
                 A snapshot lacks later opt-outs, and a node cannot distinguish it from a disk that \
@@ -138,6 +141,7 @@ struct Recover: ParsableCommand {
 
     struct Lock: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "lock",
             abstract: "Set the recovery key of a cluster that has none.",
             discussion: """
                 Clusters created by earlier releases have no recovery key and need one for \

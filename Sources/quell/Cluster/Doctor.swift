@@ -19,6 +19,7 @@ import NodeConfig
 
 struct Doctor: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "doctor",
         abstract: "Diagnose problems on this machine and in the cluster.",
         discussion: """
             Examines every node through any voter: connections between voters, how many \

@@ -7,6 +7,7 @@ import Foundation
 
 struct Leave: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "leave",
         abstract: "Remove a running node from the cluster and shut it down.",
         discussion: """
             You can send the command to any member. Replace or remove a voter with `quell voters` \
@@ -65,6 +66,7 @@ struct Leave: ParsableCommand {
 
 struct Evict: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "evict",
         abstract: "Permanently remove a lost node, such as one whose disk failed.",
         discussion: """
             Reports how many of the node's writes are not known to be on a majority of voters. \

@@ -10,6 +10,7 @@ import Token
 
 struct Init: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "init",
         abstract: "Create the configuration file and keys for a node.",
         discussion: """
             With a directory argument, the command creates only the keys. It never overwrites a \

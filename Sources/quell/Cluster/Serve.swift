@@ -8,6 +8,7 @@ import NodeConfig
 
 struct Serve: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "serve",
         abstract: "Run a node in the foreground.",
         discussion: """
             Every option except --config is also a key in the YAML file and an environment \

@@ -49,6 +49,7 @@ struct UpgradeVerb: ParsableCommand {
 
     struct Finalize: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "finalize",
             abstract: "Switch to the new format; you cannot downgrade afterwards.",
             discussion: """
                 Every member must be reachable and run the new release. Otherwise the command \

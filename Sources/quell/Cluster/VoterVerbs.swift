@@ -7,6 +7,7 @@ import Foundation
 
 struct Voters: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "voters",
         abstract: "List or change the voters, whose disks make writes durable.",
         discussion: """
             Each voter occupies a named slot that is bound to one node ID. A node that loses its \
@@ -72,6 +73,7 @@ struct Voters: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the voters and whether each has caught up."
         )
         @OptionGroup var options: RegisterOptions
@@ -103,6 +105,7 @@ struct Voters: ParsableCommand {
 
     struct Replace: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "replace",
             abstract: "Bind a voter slot to a replacement node.",
             discussion: """
                 The new node catches up from the other voters, so enough of them must be \
@@ -143,6 +146,7 @@ struct Voters: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Promote members to voters, for a total of 3 or 5.",
             discussion: "EXAMPLE\n  quell voters add n4 n5"
         )
@@ -168,6 +172,7 @@ struct Voters: ParsableCommand {
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "remove",
             abstract: "Demote voters to non-voting replicas, leaving 3 or 1.",
             discussion: "EXAMPLE\n  quell voters remove n4 n5"
         )

@@ -8,6 +8,7 @@ import NodeConfig
 
 struct Audit: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "audit",
         abstract: "Find mail in a send log that went out after an opt-out.",
         discussion: """
             The log is a CSV file with a header line and the columns address and sent, and \

@@ -60,6 +60,7 @@ struct ReportVerb: ParsableCommand {
 
 struct Erase: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "erase",
         abstract: "Erase a recipient's data (GDPR) and suppress all mail to them.",
         discussion: """
             Deletes consent evidence, external IDs and past opt-outs on every node. Only the \

@@ -21,6 +21,7 @@ struct ProofVerb: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "show",
             abstract: "Print the public key in use, then earlier ones, separated by commas."
         )
         @Flag(
@@ -57,6 +58,7 @@ struct ProofVerb: ParsableCommand {
 
     struct Rotate: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "rotate",
             abstract: "Create a key that signs all new statements; earlier ones still verify."
         )
         @OptionGroup var options: RegisterOptions
@@ -78,6 +80,7 @@ struct ProofVerb: ParsableCommand {
 
     struct Keys: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "keys",
             abstract: "List all signing keys, oldest first."
         )
         @OptionGroup var options: RegisterOptions
@@ -101,6 +104,7 @@ struct ProofVerb: ParsableCommand {
 
     struct Retire: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "retire",
             abstract: "Permanently remove a leaked key from the output of `quell proof`."
         )
         @Argument(help: "ID of the key, from `quell proof keys`.")

@@ -9,6 +9,7 @@ import Token
 
 struct Verify: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "verify",
         abstract: "Verify signed receipts, checks and reports offline.",
         discussion: """
             Exit code 0: every statement is signed by this key. 1: a statement is not, or the \

@@ -8,6 +8,7 @@ import Foundation
 
 struct Check: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "check",
         abstract: "Check whether mail may be sent to an address.",
         discussion: """
             Exit code 0: every address may be mailed. 1: at least one may not. 2: the answer is \

@@ -7,6 +7,7 @@ import Foundation
 
 struct Suppress: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "suppress",
         abstract: "Stop mail to an address; returns once the suppression is durable.",
         discussion: """
             EXAMPLE
@@ -154,6 +155,7 @@ struct Suppress: ParsableCommand {
 
 struct Show: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "show",
         abstract: "Show the suppression records or the history of an address.",
         discussion: """
             EXAMPLE
@@ -237,6 +239,7 @@ struct Show: ParsableCommand {
 
 struct Consent: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "consent",
         abstract: "Resubscribe an address by recording the recipient's consent.",
         discussion: """
             Run the command first without --observed. It changes nothing, prints the IDs of the \

@@ -8,6 +8,7 @@ import Synchronization
 
 struct Repair: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "repair",
         abstract: "Compare a node's data with its peers and repair differences.",
         discussion: """
             Runs anti-entropy repair between the first reachable node and each of its peers. \

@@ -7,6 +7,7 @@ import Foundation
 
 struct Status: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "status",
         abstract: "Show whether each node is ready and has the same data.",
         discussion: """
             Exit code 0: all queried nodes and all voters are ready, and their suppression records \
@@ -315,6 +316,7 @@ struct Survey {
 
 struct Members: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "members",
         abstract: "List the cluster's members and their states, as one node sees them.",
         discussion: """
             The states are alive, suspect (not responding), unreachable (not responding for a long \

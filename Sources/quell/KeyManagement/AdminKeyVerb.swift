@@ -31,6 +31,7 @@ struct AdminKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Create an admin key and print it once."
         )
         @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
@@ -60,6 +61,7 @@ struct AdminKeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the IDs and names of admin keys."
         )
         @OptionGroup var options: RegisterOptions
@@ -77,6 +79,7 @@ struct AdminKeyVerb: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "List the current settings that an admin key has signed."
         )
         @Argument(help: "ID or name of the key, from `quell admin-key list`.")

@@ -27,6 +27,7 @@ struct ClusterKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Add a new key to a local cluster.key file and print its ID."
         )
         @Argument(help: "Path of the cluster.key file.")
@@ -59,6 +60,7 @@ struct ClusterKeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List cluster keys and the nodes that may still lack each one."
         )
         @OptionGroup var options: RegisterOptions
@@ -70,6 +72,7 @@ struct ClusterKeyVerb: ParsableCommand {
 
     struct Use: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "use",
             abstract: "Encrypt with this key from now on; nodes still accept the old key."
         )
         @Argument(help: "ID of the key, as printed by `quell cluster-key add`.")

@@ -23,6 +23,7 @@ struct LinkKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Create a link key and use it for all new links."
         )
         @OptionGroup var options: TenantOptions
@@ -42,6 +43,7 @@ struct LinkKeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List link keys; new links use the newest key that is not retired."
         )
         @OptionGroup var options: TenantOptions

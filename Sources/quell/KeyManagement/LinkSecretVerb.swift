@@ -23,6 +23,7 @@ struct LinkSecretVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Create a link secret; it takes effect after the next `quell backup`."
         )
         @OptionGroup var options: RegisterOptions
@@ -43,6 +44,7 @@ struct LinkSecretVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List link secrets, oldest first."
         )
         @OptionGroup var options: RegisterOptions

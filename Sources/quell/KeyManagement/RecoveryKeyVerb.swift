@@ -28,6 +28,7 @@ struct RecoveryKeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Create a recovery key and encrypt all new backups for it."
         )
         @Argument(
@@ -69,6 +70,7 @@ struct RecoveryKeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List recovery keys, oldest first.",
             discussion: """
                 Exit code 1: the nodes disagree about the recovery key.

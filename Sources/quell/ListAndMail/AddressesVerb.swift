@@ -20,6 +20,7 @@ struct AddressesVerb: ParsableCommand {
 
     struct On: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "on",
             abstract: "Store the address with each new suppression.",
             discussion: "EXAMPLE\n  quell addresses on --tenant acme"
         )
@@ -31,6 +32,7 @@ struct AddressesVerb: ParsableCommand {
 
     struct Off: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "off",
             abstract: "Stop storing addresses, and delete the stored ones.",
             discussion: "EXAMPLE\n  quell addresses off --tenant acme"
         )

@@ -9,6 +9,7 @@ import Foundation
 
 struct Export: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "export",
         abstract: "Export all suppression records of a tenant as NDJSON, or as CSV.",
         discussion: """
             Each row has the hash of its recipient, and with --include addresses the address. If a \

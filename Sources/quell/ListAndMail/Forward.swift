@@ -20,6 +20,7 @@ import NodeConfig
 
 struct Forward: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "forward",
         abstract: "Forward suppression changes to a webhook, broker or email provider.",
         discussion: """
             Runs until you stop it, on any machine that can reach the nodes. The API key needs the \

@@ -11,6 +11,7 @@ import NodeConfig
 
 struct Import: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "import",
         abstract: "Import a suppression list.",
         discussion: """
             Reads exports from email providers and spreadsheets: CSV with any separator, one \

@@ -7,6 +7,7 @@ import Token
 
 struct Lint: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "lint",
         abstract: "Check a message for the headers that one-click unsubscribe needs.",
         discussion: """
             Explains why a mailbox provider would show no Unsubscribe button. Send a message to \

@@ -105,6 +105,7 @@ extension KeyVerb {
 extension TenantVerb {
     struct Domains: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "domains",
             abstract: "Show or set a tenant's own link URL and mail domain.",
             discussion: """
                 They replace the nodes' public_url and mail_domain in new links and headers. Links \

@@ -128,6 +128,7 @@ struct TenantVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Add a tenant: a sender with its own streams, keys and records.",
             discussion: "EXAMPLE\n  quell tenant add acme"
         )
@@ -146,6 +147,7 @@ struct TenantVerb: ParsableCommand {
 
     struct Restore: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "restore",
             abstract: "Restore a deleted tenant; its API keys and secrets work again.",
             discussion: "EXAMPLE\n  quell tenant restore acme"
         )
@@ -167,7 +169,10 @@ struct TenantVerb: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List tenants.")
+        static let configuration = CommandConfiguration(
+            commandName: "list",
+            abstract: "List tenants."
+        )
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
@@ -244,6 +249,7 @@ struct StreamVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Add a stream, or restore a deleted one.",
             discussion: "EXAMPLE\n  quell stream add account --class transactional --essential"
         )
@@ -288,7 +294,10 @@ struct StreamVerb: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List streams.")
+        static let configuration = CommandConfiguration(
+            commandName: "list",
+            abstract: "List streams."
+        )
         @OptionGroup var options: TenantOptions
 
         func run() throws {

@@ -25,6 +25,7 @@ struct SettingsVerb: ParsableCommand {
 
     struct Export: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "export",
             abstract: "Print the settings of all tenants."
         )
         @Option(name: .long, help: "Print only this tenant.")
@@ -45,6 +46,7 @@ struct SettingsVerb: ParsableCommand {
 
     struct Apply: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "apply",
             abstract: "Change the cluster's settings to those of a file.",
             discussion: """
                 The command validates the whole file before it changes anything, and prints each \

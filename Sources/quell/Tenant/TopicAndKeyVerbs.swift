@@ -14,6 +14,7 @@ struct TopicVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Add a topic, or restore a deleted one.",
             discussion: "EXAMPLE\n  quell topic add events --stream marketing"
         )
@@ -33,7 +34,10 @@ struct TopicVerb: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List topics.")
+        static let configuration = CommandConfiguration(
+            commandName: "list",
+            abstract: "List topics."
+        )
         @Option(name: .long, help: "List only the topics of this stream.")
         var stream: String?
         @OptionGroup var options: TenantOptions
@@ -103,6 +107,7 @@ struct KeyVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Create an API key and print it once.",
             discussion: """
                 EXAMPLE
@@ -166,6 +171,7 @@ struct KeyVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List API keys with their scopes, last use and limits."
         )
         @OptionGroup var options: TenantOptions

@@ -10,6 +10,7 @@ import NodeConfig
 
 struct Dev: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "dev",
         abstract: "Start or stop a local development cluster with a demo tenant.",
         discussion: """
             The nodes listen on loopback. The tenant `demo` has the streams `marketing` (topics \

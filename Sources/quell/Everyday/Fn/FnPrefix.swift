@@ -13,6 +13,7 @@ struct FnPrefix: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Allow functions to define routes under a URL prefix.",
             discussion: """
                 A function declares its routes in function.yaml: `routes: [{path: /pages/*}]`.
@@ -39,6 +40,7 @@ struct FnPrefix: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the allowed URL prefixes."
         )
         @OptionGroup var options: RegisterOptions

@@ -16,6 +16,7 @@ struct FnSecret: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "Create or replace a secret.",
             discussion: """
                 The value is read from standard input, a file or an environment variable. One \
@@ -92,6 +93,7 @@ struct FnSecret: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the names of secrets."
         )
         @OptionGroup var options: TenantOptions

@@ -523,6 +523,7 @@ struct DeployerVerb: ParsableCommand {
 
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Allow a deployer key to sign functions.",
             discussion: "EXAMPLE\n  quell deployer add keys/deployer.key --name ci"
         )
@@ -571,6 +572,7 @@ struct DeployerVerb: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List deployer keys."
         )
         @OptionGroup var options: RegisterOptions
