@@ -53,7 +53,7 @@ private final class ExportWait: StateJob {
     override func step(on worker: WorkerContext) -> Bool {
         let now: Instant = worker.now()
         let lease: Lease = worker.view.lease
-        let cause: Unready? = worker.readiness.unready(now: now.bootNanos)
+        let cause: Unready? = worker.unready(worker.readiness)
         let freshness: ExportFreshness
         let completeUntilMillis: UInt64? = lease.stalenessNanos(now: now.bootNanos).map {
             now.wallMillis - min(now.wallMillis, $0 / 1_000_000 + 1)

@@ -42,7 +42,7 @@ final class FreshHistoryJob: StateJob {
         if isWaiting { return false }
         guard outcome == .current, worker.view.mayAllow(now) else {
             let why: String =
-                worker.readiness.unready(now: now.bootNanos)?.words
+                worker.unready(worker.readiness)?.words
                 ?? "no majority of the voters responds"
             worker.completeHTTP(exchange) {
                 $0.unavailable(

@@ -59,6 +59,7 @@ package final class WorkerContext {
     package let readiness: PublishedReadiness
     package let writability: PublishedReadiness
     package let voting: PublishedReadiness
+    private var nodeLoop: StallDetector = StallDetector(limitTicks: NodeShared.Limits.silentSweeps)
     package let functions: LoopFunctions
     let counts: CountInbox
     /// Answers checks in place of the view on a cache node.
@@ -118,6 +119,14 @@ package final class WorkerContext {
 
     /// The clocks, read now.
     package func now() -> Instant { clock.instant }
+
+    /// Once a sweep: notes whether the node loop still publishes its readiness.
+    package func watchNodeLoop() { nodeLoop.tick(progress: readiness.updates.total, hasWork: true) }
+
+    /// The published answer; a yes does not count while the node loop is stalled.
+    package func unready(_ published: PublishedReadiness) -> Unready? {
+        published.unready ?? (nodeLoop.isStalled ? .stands : nil)
+    }
 
     /// A cache node has no marks to show, count or export.
     package func needMarks() throws(Refused) {
@@ -199,7 +208,7 @@ package final class WorkerContext {
     /// A restored cluster has no lease before `quell recover accept`, and no newer settings either.
     package var isInContact: Bool {
         let now: UInt64 = Clock.bootNanoseconds()
-        return lease.isInContact(now: now) || readiness.unready(now: now) == .closed
+        return lease.isInContact(now: now) || readiness.unready == .closed
     }
 
     /// Replaces a 401 or 404 by 503 if a key, link or name may be newer than this node's settings.
@@ -235,7 +244,7 @@ package final class WorkerContext {
 
     /// Why this node may lack settings that the cluster has; nil if it has them.
     package var missingSettings: Unready? {
-        guard let cause = readiness.unready(now: Clock.bootNanoseconds()) else { return nil }
+        guard let cause = readiness.unready else { return nil }
         let expectsPeers: Bool = !config.join.isEmpty || catalog.clusterID == 0
         let isWaiting: Bool = expectsPeers && [.starting, .noCatalog, .unlinked].contains(cause)
         return isWaiting || [.joining, .noCluster, .damagedSettings].contains(cause) ? cause : nil

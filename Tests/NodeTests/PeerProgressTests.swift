@@ -157,21 +157,19 @@ private func count(_ histogram: Histogram) -> UInt64 {
         #expect(progress.behind(two, held: held(1...100)) == 0, "a linked node is never forgotten")
     }
 
-    @Test("readiness: the node loop's cause, and its silence, turn the answer to no")
+    @Test("readiness: the node loop's cause turns the answer to no")
     func readiness() {
         let published = PublishedReadiness()
-        #expect(published.unready(now: 0) == .starting && !published.isReady)
-        published.set(nil, now: 1_000)
-        #expect(published.unready(now: 1_000) == nil && published.isReady)
-        let late = 1_001 + Cluster.Limits.acknowledgeDeadlineNanos
-        #expect(published.unready(now: late) == .stands)
-        published.set(.full, now: late)
-        #expect(published.unready(now: late) == .full && !published.isReady)
+        #expect(published.unready == .starting && !published.isReady)
+        published.set(nil)
+        #expect(published.unready == nil && published.isReady)
+        published.set(.full)
+        #expect(published.unready == .full && !published.isReady)
     }
 
     @Test("a thread is stalled only while it has work and finishes none")
     func stalls() {
-        var detector: StallDetector = StallDetector()
+        var detector: StallDetector = StallDetector(limitTicks: 50)
         for _ in 0..<100 { detector.tick(progress: 0, hasWork: false) }
         #expect(!detector.isStalled)
         for tick in UInt64(0)..<200 { detector.tick(progress: tick / 40, hasWork: true) }

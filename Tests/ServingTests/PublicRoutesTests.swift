@@ -130,10 +130,23 @@ private let ada: String = "ada@example.com"
 
     @Test("a worker thread without a lease is not ready, whatever the node loop has published")
     func readiness() {
-        worker.metrics.readiness.set(nil, now: .max)
+        worker.metrics.readiness.set(nil)
         #expect(worker.request(.get, "/readyz")?.status == 503)
         worker.grantLease()
         #expect(worker.request(.get, "/readyz")?.status == 200)
         #expect(worker.request(.get, "/readyz", query: "for=unsubscribe")?.status == 503)
+    }
+
+    @Test("a worker thread is not ready after four sweeps without news from the node loop")
+    func stalledNodeLoop() {
+        worker.grantLease()
+        worker.metrics.readiness.set(nil)
+        for _ in 0..<4 { worker.service.worker.watchNodeLoop() }
+        #expect(worker.request(.get, "/readyz")?.status == 200)
+        worker.service.worker.watchNodeLoop()
+        #expect(worker.request(.get, "/readyz")?.status == 503)
+        worker.metrics.readiness.set(nil)
+        worker.service.worker.watchNodeLoop()
+        #expect(worker.request(.get, "/readyz")?.status == 200)
     }
 }

@@ -23,9 +23,9 @@ import Wire
 final class HealthWatch {
     private unowned let node: NodeLoop
     private let isDataInMemory: Bool
-    private var logWriter: StallDetector = StallDetector()
+    private var logWriter: StallDetector = StallDetector(limitTicks: Limits.stalledTicks)
     /// An idle node writes only its periodic notes, so the checkpointer meets a disk that hangs.
-    private var checkpointer: StallDetector = StallDetector()
+    private var checkpointer: StallDetector = StallDetector(limitTicks: Limits.stalledTicks)
     private var workers: [StallDetector]
     private var ticks: UInt64 = 0
     /// The data files were deleted, or their disk was unmounted.
@@ -34,7 +34,7 @@ final class HealthWatch {
     init(on node: NodeLoop) {
         self.node = node
         isDataInMemory = node.config.isDataInMemory && !node.config.isCache
-        workers = node.doors.map { _ in StallDetector() }
+        workers = node.doors.map { _ in StallDetector(limitTicks: Limits.stalledTicks) }
     }
 
     private var name: String { node.config.name }

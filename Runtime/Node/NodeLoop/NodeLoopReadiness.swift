@@ -113,8 +113,8 @@ extension NodeLoop {
 
     /// Tells the serving loops; once a tick, and whenever an answer turns.
     func publishReadiness() {
-        metrics.voting.set(unreadyAsVoter, now: Clock.bootNanoseconds())
-        metrics.readiness.set(unready, now: Clock.bootNanoseconds())
-        metrics.writability.set(unwritable, now: Clock.bootNanoseconds())
+        metrics.voting.set(unreadyAsVoter)
+        metrics.readiness.set(unready)
+        metrics.writability.set(unwritable)
     }
 }

@@ -488,14 +488,13 @@ final class PublicService: HTTPService {
     private func ready(_ call: Call, into answer: inout HTTPAnswer) {
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
         let now: Instant = worker.now()
-        var cause = (forOptOuts ? worker.writability : worker.readiness)
-            .unready(now: now.bootNanos)
+        var cause = worker.unready(forOptOuts ? worker.writability : worker.readiness)
         // The node loop may have renewed the lease and this loop missed what it vouches for.
         if cause == nil, !forOptOuts, !(worker.cache?.mayAllow(now) ?? worker.view.mayAllow(now)) {
             cause = worker.cache == nil ? .noLease : .noHolder
         }
         if cause == nil, call.parameter("for") == Array("voter".utf8) {
-            cause = worker.voting.unready(now: now.bootNanos)
+            cause = worker.voting.unready
         }
         answer.readiness(cause, clusterID: worker.catalog.clusterID)
     }

@@ -338,6 +338,7 @@ final class ServingLoop: Turn {
         }
         lastTurnNanos = now
         door.metrics.sweeps.add()
+        worker.watchNodeLoop()
         door.metrics.busyNanos.set(Int(clamping: Clock.threadNanoseconds()))
     }
 }

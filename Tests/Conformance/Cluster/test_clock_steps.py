@@ -22,6 +22,8 @@ DAY = 86_400
 TWO_SWEEPS, BEYOND_BODY_TIMEOUT = 1.2, 12
 # A write waits 2 s for the voters, and an export 3 s.
 BEFORE_DISTURBANCE, ONE_SWEEP, BEYOND_REQUEST_TIMEOUTS = 0.2, 0.5, 3.5
+# A suspect member is unreachable after 4 s, and a silent connection ends after 5 s.
+BEYOND_PEER_TIMEOUTS = 5.5
 
 
 def restart_with(clock, node):
@@ -141,6 +143,28 @@ def test_waiting_requests_outlast_a_step_and_a_pause(fresh, tmp_path):
 
     assert failures("stepped", step) == {}
     assert failures("paused", pause) == {}
+
+
+@pytest.mark.alone
+def test_a_paused_node_does_not_give_up_on_its_peers(fresh):
+    node, silent, suspect = fresh(nodes=3).nodes
+    linked(node, silent, suspect)
+
+    def states():
+        return {peer["name"]: peer["state"] for peer in node.status()["peers"]}
+    try:
+        silent.pause()
+        suspect.kill()
+        eventually(lambda: states()[suspect.name] == "suspect", "a suspicion", every=0.02)
+        node.pause()
+        outlast(BEYOND_PEER_TIMEOUTS)
+        node.signal(signal.SIGCONT)
+        outlast(ONE_SWEEP)
+        assert "unreachable" not in states().values()
+        assert node.metric("quell_peer_linked_nodes") == 1
+    finally:
+        for one in node, silent:
+            one.signal(signal.SIGCONT)
 
 
 def test_a_backup_upload_is_not_stopped(fresh, tmp_path):
