@@ -15,17 +15,10 @@ import Token
 import Wire
 
 extension AdminService {
-    /// Says what activating a version with this manifest would do; changes nothing.
+    /// Says what activating a version would do; changes nothing.
     func planFunction(_ call: Call, by asker: FunctionAsker, into answer: inout HTTPAnswer) throws {
-        let text: String = try call.json().required("manifest")
-        let manifest: Manifest
-        do throws(LoadError) {
-            manifest = try Manifest(canonical: Array(text.utf8))
-        } catch { throw Refused(.badRequest, "`manifest`: \(error.description).") }
+        let manifest: (spec: FunctionSpec, grants: Grants) = try planned(call.json(), by: asker)
         let name: String = manifest.spec.name
-        // Without the new manifest, which nobody has signed: a refusal would tell whether the
-        // tenant that it names exists.
-        try authorize(asker, name)
         let unmet: [HealthFinding] = preconditions(manifest.spec, manifest.grants, for: asker)
         let refusal: String? =
             maySeeSecrets(asker, manifest.grants) ? secretRefusal(name, manifest.grants) : nil
@@ -64,6 +57,30 @@ extension AdminService {
             json.field("refusal", refusal)
             json.endObject()
         }
+    }
+
+    /// The version that a request describes: by its manifest, or by name and digest.
+    private func planned(
+        _ body: JSONValue,
+        by asker: FunctionAsker
+    ) throws -> (spec: FunctionSpec, grants: Grants) {
+        guard let text = try body.optional("manifest") else {
+            let name: String = try body.required("name")
+            try authorize(asker, name)
+            let digest: String = hexText(try published(name, try body.required("digest")).bytes)
+            guard let version = deploys.ready(name).first(where: { $0.digest == digest }) else {
+                throw Refused(.conflict, "This node has not compiled that version of \(name).")
+            }
+            return (version.spec, version.grants)
+        }
+        let manifest: Manifest
+        do throws(LoadError) {
+            manifest = try Manifest(canonical: Array(text.utf8))
+        } catch { throw Refused(.badRequest, "`manifest`: \(error.description).") }
+        // Without the new manifest, which nobody has signed: a refusal would tell whether the
+        // tenant that it names exists.
+        try authorize(asker, manifest.spec.name)
+        return (manifest.spec, manifest.grants)
     }
 
     /// What the cluster lacks for its active versions, canaries and shadows.

@@ -83,7 +83,8 @@ extension AdminService {
         let name = try body.required("name")
         try authorize(asker, name)
         let digest = try published(name, try body.required("digest"))
-        return try propose(name, .serve(digest), isForced: body.isForced(), by: asker, exchange)
+        let isStrict: Bool = try body.flag("require_secrets")
+        return try propose(name, .serve(digest), requiresSecrets: isStrict, by: asker, exchange)
     }
 
     /// Rolls back to the version before; where one is on trial, ends the trial.
@@ -95,10 +96,8 @@ extension AdminService {
         let body = try call.json()
         let name = try body.required("name")
         try authorize(asker, name)
-        let isForced: Bool = try body.isForced()
         if let text = try body.optional("to") {
-            let digest: ArtifactDigest = try published(name, text)
-            return try propose(name, .goBack(digest), isForced: isForced, by: asker, exchange)
+            return try propose(name, .goBack(try published(name, text)), by: asker, exchange)
         }
         guard let now = catalog.activation(of: name)?.activation else {
             throw inactive(name)
@@ -126,7 +125,7 @@ extension AdminService {
                         ? " `quell fn rm \(name)` switches to the built-in function." : "")
             )
         }
-        return try propose(name, .goBack(target), isForced: isForced, by: asker, exchange)
+        return try propose(name, .goBack(target), by: asker, exchange)
     }
 
     /// Has no version of a function serve; what did comes back with a rollback or a deploy.
@@ -161,7 +160,7 @@ extension AdminService {
     func propose(
         _ name: String,
         _ proposal: RolloutRequest,
-        isForced: Bool = false,
+        requiresSecrets: Bool = false,
         by asker: FunctionAsker,
         _ exchange: Exchange
     ) throws -> Disposition {
@@ -179,9 +178,7 @@ extension AdminService {
             try refuseTaken(by: name, digest, isBack: isBack)
         }
         try refuseOtherCallers(of: name, digest, proposal, by: asker)
-        // The active version answers when a canary fails, so a trial replaces nothing.
-        let isTrial: Bool = if case .test = proposal { true } else { false }
-        if !isForced, !isTrial, let grants = digest.flatMap(deploys.grants(of:)),
+        if requiresSecrets, let grants = digest.flatMap(deploys.grants(of:)),
             let refusal = secretRefusal(name, grants)
         {
             throw Refused(.conflict, refusal)
@@ -358,17 +355,6 @@ extension AdminService {
             throw Refused(.badRequest, "`key` is not the 64 hexadecimal digits of a public key.")
         }
         return key.bytes
-    }
-}
-
-extension JSONValue {
-    /// The member `force` of a request.
-    func isForced() throws(Refused) -> Bool {
-        guard let force = self["force"], !force.isNull else { return false }
-        guard let isOn = force.bool else {
-            throw Refused(.badRequest, "`force` must be true or false.")
-        }
-        return isOn
     }
 }
 

@@ -77,12 +77,13 @@ extension AdminService {
         let body: JSONValue = try call.json()
         let name = try body.required("name")
         try authorize(asker, name)
-        let isForced: Bool = try body.isForced()
+        let isForced: Bool = try body.flag("force")
+        let isStrict: Bool = try body.flag("require_secrets")
         guard let trial = catalog.activation(of: name)?.activation.trial else {
             throw noTrial(name)
         }
         let proposal: RolloutRequest = .promote(trial.digest, isForced: isForced)
-        return try propose(name, proposal, isForced: isForced, by: asker, exchange)
+        return try propose(name, proposal, requiresSecrets: isStrict, by: asker, exchange)
     }
 
     private func noTrial(_ name: String) -> Refused {

@@ -63,7 +63,8 @@ function trial({ name, trial: { kind, percent, digest }, reports }, version) {
         one.broken ? bad(one.cause ?? "broken") : good("healthy"),
       ])),
     make("p", {},
-      end("Promote", "This version will handle all requests.", "v1/functions/promote"), " ",
+      end("Promote", "This version will handle all requests.", "v1/functions/promote",
+        { require_secrets: true }), " ",
       end(`End ${kind}`, "Only the active version will run.", `v1/functions/${kind}`,
         { percent: 0 })));
 }

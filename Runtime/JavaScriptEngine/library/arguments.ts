@@ -23,6 +23,8 @@ export class ArgumentWarnings {
     }
   }
 
+  add(line: string): void { this._lines.add(line); }
+
   get text(): string { return [...this._lines].slice(0, WARNINGS_COUNT).join("\n"); }
 
   private _fits(tag: unknown): boolean {

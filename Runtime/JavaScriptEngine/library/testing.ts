@@ -24,9 +24,16 @@ function fail(message: string): never {
   throw Object.assign(new Error(message), { name: "AssertionError" });
 }
 
+/** The objects of `message()`, which compare as plain objects although their prototypes differ. */
+const messageParts = new WeakSet<object>();
+
+function prototypeOf(value: object): unknown {
+  return messageParts.has(value) ? Object.prototype : Object.getPrototypeOf(value);
+}
+
 function isDeepEqual(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || !a || !b) return Object.is(a, b);
-  if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
+  if (prototypeOf(a) !== prototypeOf(b)) return false;
   if (a instanceof Date) return Object.is(Number(a), Number(b));
   if (a instanceof RegExp || a instanceof Error) return String(a) === String(b);
   if (a instanceof ArrayBuffer) {
@@ -73,21 +80,25 @@ export const assert = {
 const SEES_FLAGS = { address: 1, tenant: 4, tag: 8, attributes: 16 };
 
 function addressParts(given: string): Entries {
-  const address = natives.canonicalAddress(encode(given));
-  if (address === undefined) {
-    throw new TypeError(`${shown(given)} is not an e-mail address; a node calls no rule for it`);
+  const canonical = natives.canonicalAddress(encode(given));
+  if (canonical === undefined) {
+    warnings.add(`a node calls no rule for ${shown(given.slice(0, 40))}, which is not an address`);
   }
+  const address = canonical ?? given;
   const at = address.lastIndexOf("@");
   return { local: address.slice(0, at), domain: address.slice(at + 1) };
 }
 
 export function message(given: Entries & { address?: string } = {}): Entries {
-  const attributes = Object.entries(given.attributes ?? {}).filter(([, value]) => value);
+  const attributes: Entries = Object.create(null);
+  for (const [name, value] of Object.entries(given.attributes ?? {})) {
+    if ((value ?? "") !== "") attributes[name] = value;
+  }
   const all: Entries = {
     stream: "marketing", class: "marketing", recipient: "0".repeat(32), tenant: "demo", ...given,
-    topic: given.topic || null, tag: given.tag || null,
-    attributes: Object.assign(Object.create(null), Object.fromEntries(attributes)),
+    topic: given.topic || null, tag: given.tag || null, attributes,
   };
+  messageParts.add(all).add(attributes);
   if (natives.testFlags & SEES_FLAGS.address) {
     all.address = addressParts(given.address ?? "ada@example.com");
   }

@@ -309,15 +309,15 @@ extension AdminRoute: DescribedRoutes {
         case .activate:
             .activation(
                 "Activate a version.",
-                .object(["name": .text, "digest": .digest], optional: ["force": Shape.flag.orNull])
+                .object(
+                    ["name": .text, "digest": .digest],
+                    optional: ["require_secrets": Shape.flag.orNull]
+                )
             )
         case .rollback:
             .activation(
                 "Roll back to the previous or a given version, or stop a canary or shadow.",
-                .object(
-                    ["name": .text],
-                    optional: ["to": Shape.shortDigest.orNull, "force": Shape.flag.orNull]
-                )
+                .object(["name": .text], optional: ["to": Shape.shortDigest.orNull])
             )
         case .remove:
             Operation(
@@ -332,7 +332,10 @@ extension AdminRoute: DescribedRoutes {
         case .promote:
             .activation(
                 "Promote a canary or shadow.",
-                .object(["name": .text], optional: ["force": Shape.flag.orNull])
+                .object(
+                    ["name": .text],
+                    optional: ["force": Shape.flag.orNull, "require_secrets": Shape.flag.orNull]
+                )
             )
         case .ban:
             Operation(

@@ -63,8 +63,8 @@ extension Operation {
     )
 
     static let planFunction = Operation(
-        "Get what a version with this manifest would replace, and what the cluster lacks for it.",
-        json: .object(["manifest": .text]),
+        "Get what a version would replace, and what the cluster lacks for it.",
+        json: .object([:], optional: ["manifest": .text, "name": .text, "digest": .shortDigest]),
         answer: .object([
             "name": .text,
             "replaces": .list(

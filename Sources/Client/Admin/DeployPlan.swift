@@ -18,16 +18,28 @@ package struct DeployPlan: Sendable {
     package let replaced: [Replaced]
     /// What the cluster lacks for the version.
     package let unmet: [HealthRow]
-    /// Why the node would activate the version only with `force`.
+    /// Why the node would refuse to activate the version with `require_secrets`.
     package let refusal: String?
 }
 
 extension QuellClient {
     /// The plan for a version with this signed manifest; nil from a node of 0.4.0 or earlier.
     package func planFunction(manifest: String) throws(ClientError) -> DeployPlan? {
-        let answer: Answer = try exchange(
-            Request(post: "/v1/functions/plan") { $0.field("manifest", manifest) }
+        try plan(Request(post: "/v1/functions/plan") { $0.field("manifest", manifest) })
+    }
+
+    /// The same for a published version.
+    package func planFunction(_ name: String, digest: String) throws(ClientError) -> DeployPlan? {
+        try plan(
+            Request(post: "/v1/functions/plan") { json in
+                json.field("name", name)
+                json.field("digest", digest)
+            }
         )
+    }
+
+    private func plan(_ request: Request) throws(ClientError) -> DeployPlan? {
+        let answer: Answer = try exchange(request)
         if answer.status == 404 { return nil }
         guard answer.status == 200 else { throw refusal(answer) }
         let json: JSONValue = try json(answer)

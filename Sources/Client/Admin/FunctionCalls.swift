@@ -406,17 +406,17 @@ extension QuellClient {
         _ name: String,
         digest: String
     ) throws(ClientError) -> ActivatedFunction {
-        try activateFunction(name, digest: digest, isForced: false)
+        try activateFunction(name, digest: digest, requiresSecrets: false)
     }
 
-    /// The same; with `isForced`, also if the version lacks a secret.
+    /// The same; with `requiresSecrets`, a version that lacks a secret replaces no working one.
     package func activateFunction(
         _ name: String,
         digest: String,
-        isForced: Bool
+        requiresSecrets: Bool
     ) throws(ClientError) -> ActivatedFunction {
         var request = Request(post: "/v1/functions/activate") { json in
-            if isForced { json.field("force", true) }
+            if requiresSecrets { json.field("require_secrets", true) }
             json.field("name", name)
             json.field("digest", digest)
         }
@@ -431,17 +431,7 @@ extension QuellClient {
         _ name: String,
         to digest: String? = nil
     ) throws(ClientError) -> ActivatedFunction {
-        try rollBackFunction(name, to: digest, isForced: false)
-    }
-
-    /// The same; with `isForced`, also if the version lacks a secret.
-    package func rollBackFunction(
-        _ name: String,
-        to digest: String?,
-        isForced: Bool
-    ) throws(ClientError) -> ActivatedFunction {
         var request = Request(post: "/v1/functions/rollback") { json in
-            if isForced { json.field("force", true) }
             json.field("name", name)
             if let digest { json.field("to", digest) }
         }
@@ -484,7 +474,17 @@ extension QuellClient {
         _ name: String,
         isForced: Bool
     ) throws(ClientError) -> ActivatedFunction {
+        try promoteFunction(name, isForced: isForced, requiresSecrets: false)
+    }
+
+    /// The same; with `requiresSecrets`, a version that lacks a secret replaces no working one.
+    package func promoteFunction(
+        _ name: String,
+        isForced: Bool,
+        requiresSecrets: Bool
+    ) throws(ClientError) -> ActivatedFunction {
         var request = Request(post: "/v1/functions/promote") { json in
+            if requiresSecrets { json.field("require_secrets", true) }
             json.field("name", name)
             if isForced { json.field("force", true) }
         }

@@ -17,7 +17,7 @@ from quell_client import Client
 
 from api import Api, problem, visit
 from cluster import Cluster, Node, address, call, eventually, quell, split
-from fn import CACHE, admin, edit, fn, has_noted, printed
+from fn import CACHE, activation, admin, edit, fn, has_noted, printed
 from milter import MailServer, port_of
 from postfix_policy import ask as ask_postfix
 from rules import activate_for, deploy_country_rule, new_tenant
@@ -407,7 +407,7 @@ def test_a_deploy_says_what_it_does_to_rules(four: Cluster, tmp_path: Path) -> N
 
 
 def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: Path) -> None:
-    """Not by a deploy, a promotion or a rollback; an optional secret stops nothing."""
+    """Not by a deploy or a promotion. A rollback and the released routes are not refused."""
     acme = new_tenant(four)[0]
     source = 'export default { fetch: () => new Response("ok") };'
 
@@ -432,7 +432,14 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
     assert status() == 503 and findings(four, "NEXT") == [("warning", "secret_unset")]
     said(four, "secret", "set", "NEXT", "--tenant", acme, stdin="two")
     assert said(four, "secret", "rm", "FIRST", "--tenant", acme) == ""
-    assert "FIRST is not set" in said(four, "rollback", "old", code=64)
+    working = activation(four, "old")["digest"]
+    assert "warning: the secret FIRST is not set" in said(four, "rollback", "old")
+    broken = {"name": "old", "digest": activation(four, "old")["digest"]}
+    for more, expected in (({"require_secrets": True}, 409), ({}, 200)):
+        assert said(four, "rollback", "old", "--to", working) == ""
+        answer = admin(four, four.node, "POST", "/v1/functions/activate", {**broken, **more})
+        assert answer.status == expected, answer
+    said(four, "rollback", "old", "--to", working)
     assert said(four, "secret", "rm", "NEXT", "--tenant", "demo") == ""
     assert "NEXT is in use by old" in said(four, "secret", "rm", "NEXT", "--tenant", acme)
     said(four, "rm", "old")

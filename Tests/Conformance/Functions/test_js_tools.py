@@ -276,13 +276,13 @@ def test_node_agrees_with_the_cases():
         const { address } = message({ address: " <Zoë+X@Bücher.Example.> " });
         assert.deepEqual(address, { local: "zoë+x", domain: "xn--bcher-kva.example" });
         assert.equal(message({ address: "a@faß.de" }).address.domain, "xn--fa-hia.de");
-        assert.throws(() => message({ address: "nobody" }), /not an e-mail address/);
+        assert.equal(message({ address: "ada@" }).address.local, "ada");
         assert.throws(() => message({ tag: "may" }).tag, /add `tag` to `sees`/);
         assert.throws(() => message().attributes, /add `attributes` to `sees`/);"""),
     ("sees: [tenant, attributes]", """
         assert.throws(() => message({ address: "a@example.com" }).address, /sees: .address./);
         const { tenant, attributes } = message({ attributes: { country: "DE", plan: "" } });
-        assert.deepEqual([tenant, Object.keys(attributes)], ["demo", ["country"]]);
+        assert.deepEqual([tenant, attributes], ["demo", { country: "DE" }]);
         assert.equal(attributes.constructor, undefined);""")], ids=["address", "context"])
 def test_a_test_message_is_what_a_node_passes(tmp_path, manifest, body):
     """Also at the top level of a test file."""
@@ -290,7 +290,9 @@ def test_a_test_message_is_what_a_node_passes(tmp_path, manifest, body):
     (folder / "src" / "index.test.js").write_text(
         f'import {{ assert, message, test }} from "quell:test";\n'
         f'function body() {{ {body} }}\nbody();\ntest("message", body);')
-    assert run("test", folder).count("\tpassed\t") == 2
+    done = quell("fn", "test", folder, env=CACHE)
+    assert done.returncode == 0 and done.stdout.count("\tpassed\t") == 2, done
+    assert ('no rule for "ada@"' in done.stderr) == ("ada@" in body)
 
 
 def test_warm_calls_keep_memory_flat(tmp_path):

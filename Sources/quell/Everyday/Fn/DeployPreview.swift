@@ -31,7 +31,7 @@ struct DeployPreview {
         guard let plan else { return try reportEarlierRelease(doors) }
         let others: [DeployPlan.Replaced] = plan.replaced.filter { $0.digest != packed.digest }
         if guardsRules, let other = others.first(where: { !$0.hasSameManifest }) {
-            throw unrelated(words(for: other))
+            throw unrelated("another rule, \(words(for: other))")
         }
         for other in others where !(isTrial && other.isActive) {
             let role: String = other.isActive ? "" : "the canary or shadow "
@@ -54,7 +54,7 @@ struct DeployPreview {
             row.digest != packed.digest
         else { return }
         let other: String = "version \(row.digest.prefix(12)) of \(packed.name)"
-        if guardsRules { throw unrelated(other) }
+        if guardsRules { throw unrelated("\(other), which may be another rule") }
         if !isTrial { note("note: this replaces \(other)") }
     }
 
@@ -67,8 +67,7 @@ struct DeployPreview {
     private func unrelated(_ other: String) -> Failure {
         Failure(
             .usage,
-            "this would replace another rule, \(other); pass --name NAME to run both, or --force "
-                + "to replace it"
+            "this would replace \(other); pass --name NAME to run both, or --force to replace it"
         )
     }
 }

@@ -156,11 +156,11 @@ struct Deployer {
 
     /// Publishes, waits, activates, probes.
     ///
-    /// With `trial` it runs beside the active version; with `isForced` it may lack a secret.
+    /// With `trial` it runs beside the active version; `--force` clears `requiresSecrets`.
     func deploy(
         _ packed: PackedFunction,
         _ trial: (kind: FunctionTrial, percent: Int)? = nil,
-        isForced: Bool = false
+        requiresSecrets: Bool = false
     ) throws(Failure) -> Deployment {
         let published = try doors.call { client throws(ClientError) in
             try client.publishFunction(packed.bytes)
@@ -182,7 +182,7 @@ struct Deployer {
             try client.activateFunction(
                 published.name,
                 digest: published.digest,
-                isForced: isForced
+                requiresSecrets: requiresSecrets
             )
         }
     }
@@ -408,7 +408,7 @@ struct FnDeploy: ParsableCommand {
         let trial =
             canary.map { (kind: FunctionTrial.canary, percent: $0) }
             ?? shadow.map { (kind: FunctionTrial.shadow, percent: $0) }
-        try Deployer(doors).deploy(packed, trial, isForced: force).report(isJSON: json)
+        try Deployer(doors).deploy(packed, trial, requiresSecrets: !force).report(isJSON: json)
     }
 }
 
@@ -432,13 +432,18 @@ struct FnRollback: ParsableCommand {
         help: "Digest of a published version, at least 8 digits. (default: the previous version)"
     )
     var to: String?
-    @Flag(name: .long, help: "Roll back even to a version that lacks a required secret.")
-    var force: Bool = false
     @OptionGroup var change: FnChange
 
     func run() throws {
         try change.run { client throws(ClientError) in
-            try client.rollBackFunction(name, to: to, isForced: force)
+            let done: ActivatedFunction = try client.rollBackFunction(name, to: to)
+            guard let digest = done.digest else { return done }
+            // The rollback has happened, so a failure here must not be reported as its own.
+            let plan: DeployPlan? = try? client.planFunction(name, digest: digest)
+            for row in plan?.unmet ?? [] where row.kind == "warning" {
+                note("warning: \(Finding(row).text)")
+            }
+            return done
         }
     }
 }

@@ -140,7 +140,8 @@ struct FnPromote: ParsableCommand {
     func run() throws {
         try change.run(conflict: .no) { client throws(ClientError) in
             let row: ActivationRow? = try client.functions().activations.first { $0.name == name }
-            let done: ActivatedFunction = try client.promoteFunction(name, isForced: force)
+            let done: ActivatedFunction =
+                try client.promoteFunction(name, isForced: force, requiresSecrets: !force)
             if let row, !row.reports.contains(where: { $0.digest == done.digest && $0.calls > 0 }) {
                 note("warning: no node had reported a call of this version")
             }
