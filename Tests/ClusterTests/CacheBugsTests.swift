@@ -12,6 +12,7 @@ import Testing
     private static let stories: [SeededBugs.Bug: @Sendable () throws -> Void] = [
         .hedgeResetsTime: { CacheTests().hedgeKeepsTime() },
         .clockOfTurnBefore: { try HolderTests().leaseFirst() },
+        .marksBeforeLease: { try HolderTests().leaseFirst() },
         .clocksNotCompared: { CacheTests().holderStoodStill() },
         .denyUntilNews: { CacheTests().joinsQuestions() },
         .beatWithoutCount: { CacheTests().gap() },

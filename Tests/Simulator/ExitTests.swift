@@ -200,7 +200,15 @@ extension Drill {
         run(millis: 1_500)
         world.run(.add(["n4", "n5"]), at: self[2])
         wait("n4 has the list") { self[3].core?.voters.isJoint == true }
-        run(millis: 2_500)
+        run(millis: 1_800)
+        for optOut in world.ledger.optOuts {
+            let query: Query = world.question(0, about: optOut.key)
+            world.timeline.at(
+                world.now,
+                .check(3, life: self[3].life, loop: 0, query, askedNanos: world.now)
+            )
+        }
+        run(millis: 700)
         return []
     }
 

@@ -351,10 +351,11 @@ extension Core {
     /// A later generation of the voters: what was said under the one before serves only reads.
     mutating func adopt(_ next: VoterSet, now: Instant, into effects: inout [Effect]) {
         guard next.generation > voters.generation, !hasFailed else { return }
+        // The gate goes first: a disk that `next` trusts again must not count under the old list.
+        gate.adopt(next, into: &effects)
         endDoubt(by: next, into: &effects)
         voters = next
         if next.hasFounder(own) { isJoining = false }
-        gate.adopt(next, into: &effects)
         freshness.advance(to: next, nowNanos: now.bootNanos)
         asking.reset()
         catchingUp = CatchingUp()
