@@ -83,7 +83,7 @@ def test_a_block_list_is_distributed_rolled_back_and_repaired(site, large, tmp_p
 
     damage()
     decides(victim, listed)
-    repair_at(site, victim)
+    repair_at(site, victim, "--deep")
     eventually(lambda: file.read_bytes() == whole, "the file is written again")
 
     has_noted(victim, digest)
@@ -135,6 +135,10 @@ def test_values_stay_text(site, tmp_path):
 def test_mistakes_are_named_before_a_deploy(tmp_path):
     folder = notes(tmp_path, "code,note\nA1,x\n\nA1,y\n")
     assert "notes.csv:4: line 2 has the same key" in run("test", folder, code=78)
+    blocks = example(tmp_path, "block-list")
+    for download in ("404: Not Found", '{"error":"forbidden"}', "# nothing today\n"):
+        (blocks / "lists" / "domains.txt").write_text(download)
+        assert "domains.txt" in run("test", blocks, code=78)
     with open(folder / "notes.csv", "wb") as file:
         file.truncate(65 << 20)
     assert "exceeds 64 MiB" in run("test", folder, code=78)
@@ -154,7 +158,7 @@ def test_tables_wait_for_the_upgrade(fresh, tmp_path):
     cluster = fresh(release=5)
     cluster.node.stop()
     cluster.node.run()
-    folder = notes(tmp_path, "code,note\n")
+    folder = notes(tmp_path, "code,note\nA1,x\n")
     done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
     assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done
 
