@@ -91,7 +91,7 @@ struct DarkTests {
     @Test("a lease that is kept across a change of voters serves reads and no removal")
     func keptLease() throws {
         var cluster = trio(5, voters: 3)
-        let before: Lease = cluster.members[0].lease
+        let before: Lease = cluster.members[0].core.lease
         cluster.drops = { _, _, message in
             if case .confirm = message { true } else { false }
         }

@@ -59,8 +59,8 @@ def test_old_copies(fresh):
         eventually(lambda node=node: named(node) == "quell voters replace n2", "replace is named")
         told = run(node, "recover")
         assert (told.returncode, told.stdout) == (0, "nothing waits to be accepted\n"), told
-        advice = told.stderr + run(node, "doctor").stdout
-        assert advice.count("quell voters replace n2") == 2 and "recover hold" not in advice
+        for advice in told.stderr, run(node, "doctor").stdout:
+            assert "quell voters replace n2" in advice and "recover hold" not in advice
 
     use_copy(third, old[1])
     alive(third)
@@ -101,7 +101,7 @@ def test_an_empty_voter_and_a_returning_one(fresh):
 
 
 def test_a_moved_replica_and_a_corrected_clock(fresh, tmp_path):
-    cluster = fresh(nodes=3)
+    cluster = fresh("--staleness-bound", "5s", nodes=3)
     first, second, third = cluster.nodes
     replica = joiner(cluster, "r1", "z4", first.entry["peer"])
     use_copy(replica, replica.data)
@@ -118,7 +118,7 @@ def test_a_moved_replica_and_a_corrected_clock(fresh, tmp_path):
     alive(second, clock.env | {"QUELL_MAX_OFFLINE_ACTION": "hold"})
     eventually(lambda: "offline for long" in why_unready(second), "the restart looks long")
     eventually(lambda: "start or reconnect n1;" in run(third, "doctor").stdout, "n1 is named")
-    assert "\nstart all voters\n" in run(third, "recover").stdout
+    eventually(lambda: "\nstart all voters\n" in run(third, "recover").stdout, "the lease ends")
     clock.set_ahead(0)
     for node in second, third:
         node.wait_ready()
