@@ -403,7 +403,8 @@ def test_a_deploy_says_what_it_does_to_rules(four: Cluster, tmp_path: Path) -> N
         ("note", "cap_on_cache_nodes"), ("note", "attribute_not_passed")]
     assert ("note", "cap_on_cache_nodes") in findings(four, "frequency cap")
     assert "replaces" in said(four, "deploy", "--shipped", "cap", *own, "--force")
-    assert "belongs to kind" in said(four, "deploy", folder, "--name", "preferences", code=78)
+    assert "cannot be named preferences" in said(
+        four, "deploy", folder, "--name", "preferences", code=78)
 
 
 def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: Path) -> None:
