@@ -35,7 +35,7 @@ struct HelpTests {
             #expect(help.contains("EXAMPLE") && help.contains("quell \(name)"), "\(name)")
             // Without any written example, the bare command is shown.
             guard help != own, help.contains("EXAMPLE\n  quell \(name)\n") else { continue }
-            _ = try Quell.parseAsRoot(name.split(separator: " ").map(String.init))
+            _ = try command.parse([])
         }
     }
 
