@@ -287,7 +287,8 @@ private func decoded(_ bytes: [UInt8]) -> Message? {
         #expect(piece(8, 9, 2) == nil)
         #expect(piece(.max, 9, 1) == nil)
         #expect(piece(0, 9, 0) == nil)
-        #expect(piece(0, 393_217, 1) == nil)
+        #expect(piece(0, 25_559_040, 1) != nil)
+        #expect(piece(0, 25_559_041, 1) == nil)
         #expect(piece(0, 393_216, 65_536) != nil)
         #expect(piece(0, 393_216, 65_537) == nil)
         #expect(
