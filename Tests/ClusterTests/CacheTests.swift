@@ -304,11 +304,14 @@ private func consent(_ sequence: UInt64) -> KeyedMark {
         desk.beats(0, at: 500)
         desk.asks(at: 5_600)
         desk.answers(1, stale: 100, made: 600, at: 5_601)
-        #expect(desk.told == [.unknown], "its lease is 5,100 ms old, and it says 100")
+        #expect(desk.told.isEmpty, "its lease is 5,100 ms old, and it says 100")
+        var unrenewed: Desk = desk
+        unrenewed.step(.ticked, at: 6_101)
+        #expect(unrenewed.told == [.unknown])
         desk.beats(0, made: 610, at: 5_611)
-        desk.asks(at: 5_620)
+        desk.step(.ticked, at: 5_620)
         desk.answers(2, stale: 10, made: 619, at: 5_621)
-        #expect(desk.told == [.unknown, .allow])
+        #expect(desk.told == [.allow])
     }
 
     @Test("a holder that is linked again is believed at once, if its clock went on meanwhile")
