@@ -1,5 +1,5 @@
-# At most three marketing messages to a person in 24 hours. It takes the place of `check`: a node has
-# one function of that kind.
+# At most three marketing messages to a person in 24 hours. Deploy it with `--name cap`, so that it
+# runs beside a rule named `check`.
 name: check
 version: 1.0.0
 abi: 1

@@ -40,7 +40,7 @@ package enum Limits {
     static let signedAtOnceCount = 256
     /// Link secrets in a cluster's life: a link of an unknown key is tried with each, 30 us a time.
     static let linkSecretsCount = 16
-    /// Artifacts that are arriving in pieces at once; each reserves up to 24 MiB.
+    /// Uploads in pieces at once, of tenants' functions and again of others; each up to 24 MiB.
     static let uploadsCount: Int = 4
     /// Nanoseconds without a piece after which an upload is dropped: three timeouts of a client.
     static let uploadIdleNanos: UInt64 = 30_000_000_000

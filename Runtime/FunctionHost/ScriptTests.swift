@@ -36,7 +36,14 @@ extension Workshop {
             smoke: [],
             methods: [],
             failure: .closed,
-            script: try Script(bundle, engine, spec, kind: Script.testKind, tables: tables, testFlags: flags),
+            script: try Script(
+                bundle,
+                engine,
+                spec,
+                kind: Script.testKind,
+                tables: tables,
+                testFlags: flags
+            ),
             tables: tables
         )
         let guest = try Guest(version, deadlineMillis: Limits.scriptLoadMillis)

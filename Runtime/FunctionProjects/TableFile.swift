@@ -12,12 +12,13 @@ struct TableFile {
     private let keys: TableKeys
     private let list: KeyedList
     private let hasValues: Bool
+    private let leastKeysCount: Int
     private let section: ManifestSection
 
     /// Reads the section, but not the files.
     static func all(in top: ManifestSection) throws(ConfigError) -> [TableFile] {
         var all: [TableFile] = []
-        let allowed: [String] = ["name", "file", "keys", "column", "value"]
+        let allowed: [String] = ["name", "file", "keys", "column", "value", "min_keys"]
         for section in try top.sections("tables", allowed: allowed) {
             let one: TableFile = try TableFile(section)
             guard !all.contains(where: { $0.name == one.name }) else {
@@ -59,6 +60,7 @@ struct TableFile {
             }
         list = KeyedList(shape, keyColumn: column, valueColumn: value)
         hasValues = value != nil
+        leastKeysCount = try section.number("min_keys", 0...Int(Int32.max), otherwise: 1)
         self.name = name
         self.file = file
         self.keys = keys
@@ -101,9 +103,18 @@ struct TableFile {
                 }
             }
         } catch { throw ConfigError("\(path):\(error.line): \(error.text)") }
-        do throws(LoadError) { return try builder.table() } catch {
+        let table: LookupTable
+        do throws(LoadError) { table = try builder.table() } catch {
             throw ConfigError("\(path): \(error.description)")
         }
+        // A failed or truncated download must not empty a block list.
+        guard table.keysCount >= leastKeysCount else {
+            throw ConfigError(
+                "\(path): has \(table.keysCount) keys, and `min_keys` requires \(leastKeysCount); "
+                    + "check that the file is the whole list, or lower `min_keys`"
+            )
+        }
+        return table
     }
 
     private func content(of path: String) throws(ConfigError) -> [UInt8] {

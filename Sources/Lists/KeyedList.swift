@@ -74,9 +74,12 @@ public struct KeyedList {
             case .tooLong(let line):
                 throw KeyedListFault(line: line, RowFault.lineTooLong.description)
             case .row(let row):
-                guard !isComment(text[row.range]), text[row.range] != text[layout.header] else {
-                    continue
-                }
+                // Where the key is in a later column, a row may begin with an ID such as `#4711`.
+                let mayHaveKey: Bool =
+                    (layout.key ?? 0) > 0 && text[row.range].contains { $0 == layout.separator }
+                guard mayHaveKey || !isComment(text[row.range]),
+                    text[row.range] != text[layout.header]
+                else { continue }
                 let cells: [[UInt8]] = try KeyedList.cells(of: row, in: text, layout.separator)
                 guard let last = cells.lastIndex(where: { !$0.isEmpty }) else { continue }
                 guard last < layout.width || layout.key == nil else {

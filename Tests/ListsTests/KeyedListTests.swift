@@ -56,6 +56,8 @@ import Testing
                 == ["3 a@example.com="]
         )
         #expect(read("email\n".utf8, .addresses).isEmpty)
+        #expect(read("id,domain\n# old\n#47,a.example".utf8, .domains) == ["3 a.example="])
+        #expect(read("id,email\n# 12,a@example.com".utf8, .addresses) == ["2 a@example.com="])
     }
 
     @Test("a bad row ends the reading with its line")

@@ -259,10 +259,11 @@ def filter_parquet(
     def outcome(code: int) -> str:
         return REASON_WORDS[code] or DECISION_WORDS[code]
     rows, schemas = open_dataset(os.fspath(source))
-    name = rows.schema.names[column_index(rows.schema.names, column)]
-    lacking = [path for path, schema in schemas.items() if name not in schema.names]
-    if 0 < len(lacking) < len(schemas):
-        raise ValueError(f"{lacking[0]} has no column `{name}`")
+    for wanted in (column, *audience.attribute_columns.values()):
+        name = rows.schema.names[column_index(rows.schema.names, wanted)]
+        lacking = [path for path, schema in schemas.items() if name not in schema.names]
+        if 0 < len(lacking) < len(schemas):
+            raise ValueError(f"{lacking[0]} has no column `{name}`")
     reader = mapped(rows, column, counted, audience.require_attributes, audience)
     # The leading dot hides it from programs that read the directory meanwhile.
     partial = Path(destination).with_name(f".{uuid.uuid4().hex}.partial")

@@ -23,6 +23,10 @@ struct Upload {
     var lastNanos: UInt64
 }
 
+extension Artifact {
+    fileprivate var isTenants: Bool { manifest.spec.name.contains("/") }
+}
+
 extension AdminService {
     /// Takes a whole artifact, or a piece of one.
     func publishFunction(
@@ -46,7 +50,9 @@ extension AdminService {
             throw Refused(.badRequest, "not an artifact: the file is truncated or damaged.")
         }
         var bytes: [UInt8] = isPiece ? uploads.removeValue(forKey: digest)?.bytes ?? [] : []
-        guard end == total || uploads.count < Limits.uploadsCount else {
+        // Tenants' functions have places of their own, so that they cannot hold up the operator's.
+        let rivals: Int = uploads.values.count { $0.head.isTenants == head.isTenants }
+        guard end == total || rivals < Limits.uploadsCount else {
             throw Refused(.unavailable, "Too many uploads are in progress; try again.")
         }
         // A client may repeat a piece whose response it has missed.

@@ -200,6 +200,8 @@ def test_parquet_files_that_differ(
     assert modules.parquet.read_table(out).to_pydict() == {
         "email": [ann] * 3, "year": [2026] * 3, "name": [None, "Ann", None],
         "coupon": [None, "A1", None], "zip": ["01234", "1234", None]}
+    with pytest.raises(ValueError, match="part has no column `coupon`"):
+        arrow.filter_parquet(source, out, "email", attribute_columns=["coupon"], **NEWS)
     for row, cause in (({"Email": ann}, "zip=9/part has no column `email`"),
                        ({"email": ann, "coupon": 7}, "conflicting columns.*coupon")):
         write("year=2026/zip=9", year=2026, **row)

@@ -28,12 +28,15 @@ struct FnDev: ParsableCommand {
     @OptionGroup var options: DeployOptions
     @Option(name: .long, help: "Exit after this many deploy attempts; 0 means never.")
     var rounds = 0
+    @Option(name: .long, help: "Name of the function in the cluster. (default: from function.yaml)")
+    var name: String?
 
     func run() throws {
         let doors = try options.target.adminDoors()
         let key = try options.key()
         var seen: [String] = []
         var done = 0
+        var hasDeployed: Bool = false
         while rounds == 0 || done < rounds {
             let now = state()
             guard now != seen else {
@@ -46,8 +49,17 @@ struct FnDev: ParsableCommand {
                 let built = try BuiltFunction(try folder.project())
                 let reports = try built.tried()
                 if !folder.json { built.report(reports) }
-                let packed = try built.proved(key, reports: reports)
+                let packed = try built.proved(key, name: name, reports: reports)
+                if !hasDeployed {
+                    try DeployPreview(
+                        packed: packed,
+                        isTrial: false,
+                        isShipped: false,
+                        isForced: true
+                    ).report(doors, isDryRun: false)
+                }
                 let deployment = try Deployer(doors).deploy(packed)
+                hasDeployed = true
                 let digest = String(packed.digest.prefix(12))
                 print(
                     folder.json

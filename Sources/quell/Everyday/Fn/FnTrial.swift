@@ -105,7 +105,11 @@ struct FnShadow: ParsableCommand {
         {
             let folder = try FnFolder.parse([version]).project()
             guard folder.name == name else {
-                throw Failure(.usage, "\(version): is \(folder.name), not \(name)")
+                throw Failure(
+                    .usage,
+                    "\(version): is \(folder.name), not \(name); to give it that name, run "
+                        + "`quell fn deploy \(version) --name \(name) --shadow \(percent)`"
+                )
             }
             let packed = try BuiltFunction(folder).proved(try change.options.key())
             let deployer = Deployer(try change.options.target.adminDoors())
