@@ -108,18 +108,30 @@ extension AdminService {
 
     /// Why a version may not replace the active one: only the new one would lack a secret.
     func secretRefusal(_ name: String, _ wanted: Grants) -> String? {
-        guard let tenant = wanted.callerTenant, let secret = unsetSecrets(wanted, of: tenant).first,
-            let active = catalog.activation(of: name)?.activation.digest,
+        guard let active = catalog.activation(of: name)?.activation.digest,
             !catalog.banned.contains(active)
         else { return nil }
-        if let grants = deploys.grants(of: active), let owner = grants.callerTenant,
-            !unsetSecrets(grants, of: owner).isEmpty
-        {
+        let grants: Grants? = deploys.grants(of: active)
+        func refusal(_ effect: String, _ secret: String, _ tenant: String?) -> String {
+            "This version of \(name) would \(effect), because the secret \(secret) is not set. "
+                + "The active version stays. Run `quell fn secret set \(secret) "
+                + "--tenant \(tenant ?? "TENANT")`, or pass --force."
+        }
+        guard let tenant = wanted.callerTenant else {
+            let owner: String? = FunctionName(name).tenant
+            guard let grants, grants.callers.allSatisfy({ !$0.secrets.isEmpty }),
+                !grants.callers.isEmpty, unsetCallerSecrets(grants, of: owner).isEmpty
+            else { return nil }
+            return unsetCallerSecrets(wanted, of: owner).first.map {
+                refusal("refuse every signed call", $0, owner)
+            }
+        }
+        if let grants, let owner = grants.callerTenant, !unsetSecrets(grants, of: owner).isEmpty {
             return nil
         }
-        return "This version of \(name) would answer every call with 503, because the secret "
-            + "\(secret) is not set. The active version stays. Run `quell fn secret set \(secret) "
-            + "--tenant \(tenant)`, or pass --force."
+        return unsetSecrets(wanted, of: tenant).first.map {
+            refusal("answer every call with 503", $0, tenant)
+        }
     }
 
     private var runningVersions: [FunctionVersion] {
@@ -139,6 +151,12 @@ extension AdminService {
     /// The secrets that neither the tenant nor all tenants have; with nil, that no tenant has.
     private func unsetSecrets(_ grants: Grants, of tenant: String?) -> [String] {
         grants.secrets.filter { catalog.sharedSecrets[$0] == nil && !isSet($0, for: tenant) }
+    }
+
+    /// The secrets that callers lack. One way to authenticate is enough, so then there are none.
+    private func unsetCallerSecrets(_ grants: Grants, of tenant: String?) -> [String] {
+        let unset: [[String]] = grants.callers.map { $0.secrets.filter { !isSet($0, for: tenant) } }
+        return unset.contains([]) ? [] : unset.flatMap { $0 }
     }
 
     private func isSet(_ secret: String, for tenant: String?) -> Bool {
@@ -206,12 +224,8 @@ extension AdminService {
         var unset: [(secret: String, effect: String)] = unsetSecrets(grants, of: tenant).map {
             ($0, isRequired ? "answers every call with 503" : "runs without it")
         }
-        // One way to authenticate is enough, so a caller's secret matters only if there is none.
-        let needs: [[String]] = grants.callers.map(\.secrets)
-        if !needs.contains(where: { $0.allSatisfy { isSet($0, for: tenant) } }) {
-            unset += needs.joined().filter { !isSet($0, for: tenant) }.map {
-                ($0, "refuses the callers that sign with it")
-            }
+        unset += unsetCallerSecrets(grants, of: tenant).map {
+            ($0, "refuses the callers that sign with it")
         }
         let owner: String = tenant.map { " for the tenant \($0)" } ?? ""
         return unset.map { secret, effect in

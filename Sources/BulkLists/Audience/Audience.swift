@@ -175,6 +175,8 @@ struct AudienceFiles {
     private let columns: [AttributeColumn]
     /// The third file has a header, because of further addresses or attributes.
     private var hasOthers = false
+    /// Hashes of the addresses that a rule denied; another row's attributes may allow them.
+    private var denied: Set<Int> = []
 
     /// - Parameters:
     ///   - folder: made if it is not there.
@@ -230,6 +232,9 @@ struct AudienceFiles {
             lines[3].append(contentsOf: "email,decision,rule,rule_reason,not_before\n".utf8)
         }
         hasRules = true
+        if result.isFinal, !columns.isEmpty {
+            denied.formUnion(person.spellings.map { $0.lowercased().hashValue })
+        }
         let texts: [String] = [
             result.isFinal ? "deny" : "later", rule, result.ruleReason ?? "",
             result.notBefore ?? "",
@@ -291,10 +296,32 @@ struct AudienceFiles {
         } catch { throw Failure(.configuration, "\(folder): cannot be written; is the disk full?") }
     }
 
+    /// Removes the addresses that another row denies from the first file, in place.
+    private func removeDenied() throws {
+        let url: URL = URL(filePath: "\(folder)/\(AudienceFiles.names[0]).part")
+        let source: FileHandle = try FileHandle(forReadingFrom: url)
+        var (rest, removed): ([UInt8], Int) = ([], 0)
+        try files[0].seek(toOffset: 0)
+        while let some = try source.read(upToCount: AudienceFiles.bufferBytes), !some.isEmpty {
+            let rows: [ArraySlice<UInt8>] = (rest + some)
+                .split(separator: 0x0A, omittingEmptySubsequences: false)
+            rest = Array(rows.last ?? [])
+            let kept: [ArraySlice<UInt8>] = rows.dropLast().filter {
+                !denied.contains(String(decoding: $0, as: UTF8.self).lowercased().hashValue)
+            }
+            removed += rows.count - 1 - kept.count
+            try files[0].write(contentsOf: kept.flatMap { Array($0) + [0x0A] })
+        }
+        try files[0].truncate(atOffset: try files[0].offset())
+        guard removed > 0 else { return }
+        note("allowed rows whose address another row denies, left out of may-send.txt: \(removed)")
+    }
+
     /// Gives the files their names.
     mutating func finish() throws(Failure) {
         for place in files.indices { try flush(place) }
         do {
+            if !denied.isEmpty { try removeDenied() }
             for (name, file) in zip(AudienceFiles.allNames, files) {
                 guard hasRules || name != AudienceFiles.rulesName else {
                     try FileManager.default.removeItem(atPath: "\(folder)/\(name).part")

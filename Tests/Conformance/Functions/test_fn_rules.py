@@ -358,6 +358,11 @@ def test_check_file_takes_attributes_from_columns(four: Cluster, tmp_path: Path)
     again = check("out/ask-again.txt", "--attribute-column", "age=years", "--attribute",
                   "country=FR", "--into", out)
     assert again.returncode == 0 and not (out / "by-rule.csv").exists(), again
+    (tmp_path / "twice.csv").write_text(
+        "email,country\nann@example.com,FR\nbo@example.com,FR\nAnn@example.com,DE\n")
+    done = check("twice.csv", "--attribute-column", "country", "--into", out)
+    assert (out / "may-send.txt").read_text() == "bo@example.com\n"
+    assert "left out of may-send.txt: 1" in done.stderr
     (tmp_path / "bad.csv").write_text(
         f"email,town,country\na@example.com,Ulm,DE\nb@example.com,Ulm, Donau,DE\n"
         f"c@example.com,Ulm,{'x' * 129}\n")
@@ -423,7 +428,7 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
     said(four, "secret", "set", "FIRST", "--tenant", acme, stdin="one")
     said(four, "secret", "set", "NEXT", "--tenant", "demo", stdin="of another tenant")
     assert said(four, "deploy", version("FIRST")) == ""
-    for flags in ((), ("--dry-run",)):
+    for flags in ((), ("--dry-run",), ("--canary", "50")):
         text = said(four, "deploy", version("NEXT"), *flags, code=64)
         assert "replaces version" in text and f"secret set NEXT --tenant {acme}" in text
     assert "NEXT is not set" in said(four, "deploy", version("NEXT"), "--shadow", "1")
@@ -444,6 +449,14 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
     assert said(four, "secret", "rm", "NEXT", "--tenant", "demo") == ""
     assert "NEXT is in use by old" in said(four, "secret", "rm", "NEXT", "--tenant", acme)
     said(four, "rm", "old")
+    said(four, "secret", "set", "HOOK", "--tenant", acme, stdin="three")
+    for secret, code in (("HOOK", 0), ("TYPO", 64)):
+        signed = f"callers: [{{proof: hmac, header: X-Signature, secret: {secret}}}]"
+        folder = project(tmp_path / secret, "hook", source, SUPPRESSES + signed)
+        (folder / "fixtures" / "smoke.http").write_text("POST ok\n")
+        text = said(four, "deploy", folder, code=code)
+    assert "would refuse every signed call" in text
+    said(four, "rm", "hook")
     said(four, "deploy", project(tmp_path, "optional", source))
     assert "note: the secret MAYBE is not set" in said(
         four, "deploy", project(tmp_path, "optional", source, "secrets: [MAYBE]"))

@@ -11,6 +11,8 @@ struct DeployPreview {
     let packed: PackedFunction
     /// The version will run beside the active one.
     let isTrial: Bool
+    /// Its responses will be discarded, so it cannot fail a call.
+    var isShadow: Bool = false
     let isShipped: Bool
     let isForced: Bool
 
@@ -38,7 +40,7 @@ struct DeployPreview {
             note("note: this replaces \(role)\(words(for: other))")
         }
         for row in plan.unmet { note("\(row.kind): \(Finding(row).text)") }
-        if let refusal = plan.refusal, !isTrial, !isForced { throw Failure(.usage, refusal) }
+        if let refusal = plan.refusal, !isShadow, !isForced { throw Failure(.usage, refusal) }
     }
 
     /// Whether the deploy must not replace a rule that the shipped function does not resemble.

@@ -397,6 +397,7 @@ struct FnDeploy: ParsableCommand {
         try DeployPreview(
             packed: packed,
             isTrial: canary != nil || shadow != nil,
+            isShadow: shadow != nil,
             isShipped: shipped != nil,
             isForced: force
         ).report(doors, isDryRun: dryRun)
