@@ -74,7 +74,9 @@ extension Operation {
                 ])
             ),
             "unmet": .list(.unmet), "refusal": Shape.text.orNull,
-        ])
+        ]),
+        .notFound,
+        .conflict
     )
 }
 
