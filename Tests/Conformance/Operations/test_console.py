@@ -181,7 +181,7 @@ def look(browser, name):
         assert browser.findings() == [] and not browser.overflows(), (name, scheme)
 
 
-@pytest.mark.parametrize("width", [1280, 390])
+@pytest.mark.parametrize("width", [pytest.param(1280, marks=pytest.mark.slow), 390])
 @pytest.mark.integration
 def test_every_page_is_accessible(browser, three, width):
     """axe-core finds nothing on any page, nobody scrolls sideways, the browser refuses nothing."""
