@@ -33,8 +33,9 @@ package enum Limits {
     /// Nanoseconds after which a serving loop stops waiting for the node loop: the gate's deadline
     /// and as much again for a stalled disk.
     package static let answerDeadlineNanos = 2 * Cluster.Limits.acknowledgeDeadlineNanos
-    /// Sweeps of a worker thread that may pass without news from the node loop. The fourth makes
-    /// 2 s, after which a write times out.
+    /// Sweeps of a worker thread that may pass without news from the node loop.
+    ///
+    /// The fourth makes 2 s, after which a write times out.
     package static let silentSweeps: UInt64 = 3
     /// Imported changes that may wait for the state at once; then imports pause.
     ///

@@ -153,7 +153,7 @@ extension AdminService {
         grants.secrets.filter { catalog.sharedSecrets[$0] == nil && !isSet($0, for: tenant) }
     }
 
-    /// The secrets that callers lack. One way to authenticate is enough, so then there are none.
+    /// The secrets that callers lack; none if one way to authenticate works.
     private func unsetCallerSecrets(_ grants: Grants, of tenant: String?) -> [String] {
         let unset: [[String]] = grants.callers.map { $0.secrets.filter { !isSet($0, for: tenant) } }
         return unset.contains([]) ? [] : unset.flatMap { $0 }

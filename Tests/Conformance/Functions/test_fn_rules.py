@@ -430,7 +430,8 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
     assert said(four, "deploy", version("FIRST")) == ""
     for flags in ((), ("--dry-run",), ("--canary", "50")):
         text = said(four, "deploy", version("NEXT"), *flags, code=64)
-        assert "replaces version" in text and f"secret set NEXT --tenant {acme}" in text
+        assert ("replaces version" in text) == ("--canary" not in flags)
+        assert f"secret set NEXT --tenant {acme}" in text
     assert "NEXT is not set" in said(four, "deploy", version("NEXT"), "--shadow", "1")
     assert "NEXT is not set" in said(four, "promote", "old", code=1)
     assert status() == 200
