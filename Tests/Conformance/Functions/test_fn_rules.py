@@ -451,9 +451,10 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
     assert "NEXT is in use by old" in said(four, "secret", "rm", "NEXT", "--tenant", acme)
     said(four, "rm", "old")
     said(four, "secret", "set", "HOOK", "--tenant", acme, stdin="three")
+    posts = "routes: [{path: /f/hook/*, methods: [POST]}]\n"
     for secret, code in (("HOOK", 0), ("TYPO", 64)):
         signed = f"callers: [{{proof: hmac, header: X-Signature, secret: {secret}}}]"
-        folder = project(tmp_path / secret, "hook", source, SUPPRESSES + signed)
+        folder = project(tmp_path / secret, "hook", source, SUPPRESSES + posts + signed)
         (folder / "fixtures" / "smoke.http").write_text("POST ok\n")
         text = said(four, "deploy", folder, code=code)
     assert "would refuse every signed call" in text
