@@ -46,7 +46,7 @@ struct DeployPreview {
     /// Whether the deploy must not replace a rule that the shipped function does not resemble.
     private var guardsRules: Bool { isShipped && packed.isRule && !isForced }
 
-    /// Such a node cannot compare manifests, so every other version counts as unrelated.
+    /// Such a node cannot compare manifests, so the deploy proceeds as it did in that release.
     private func reportEarlierRelease(_ doors: Endpoints) throws(Failure) {
         note("note: the node runs an earlier release, which does not test preconditions")
         let rows: [FunctionRow] = try doors.call { client throws(ClientError) in
@@ -56,8 +56,9 @@ struct DeployPreview {
             row.digest != packed.digest
         else { return }
         let other: String = "version \(row.digest.prefix(12)) of \(packed.name)"
-        if guardsRules { throw unrelated("\(other), which may be another rule") }
-        if !isTrial { note("note: this replaces \(other)") }
+        guard !isTrial else { return }
+        let doubt: String = guardsRules ? ", which may be another rule" : ""
+        note("note: this replaces \(other)\(doubt)")
     }
 
     private func words(for other: DeployPlan.Replaced) -> String {
