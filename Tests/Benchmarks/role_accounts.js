@@ -5,9 +5,11 @@ const ROLES = new Set(["abuse", "admin", "info", "noreply", "no-reply", "postmas
 const DOMAINS = new Set(require("../../Functions/examples/role-accounts/src/domains.json"));
 
 function rule(address) {
-  const [local, domain] = address.split("@");
-  if (ROLES.has(local.split("+")[0])) return "deny";
-  for (let rest = domain; rest.includes("."); rest = rest.slice(rest.indexOf(".") + 1)) {
+  const at = address.indexOf("@");
+  const local = address.slice(0, at), domain = address.slice(at + 1);
+  const plus = local.indexOf("+");
+  if (ROLES.has(plus < 0 ? local : local.slice(0, plus))) return "deny";
+  for (let rest = domain, dot; (dot = rest.indexOf(".")) >= 0; rest = rest.slice(dot + 1)) {
     if (DOMAINS.has(rest)) return "deny";
   }
   return "allow";

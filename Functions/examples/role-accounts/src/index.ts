@@ -14,8 +14,9 @@ export default {
   check(message: Message): Verdict {
     if (message.class === "transactional") return "allow";
     const { local, domain } = message.address;
-    if (ROLES.has(local.split("+")[0])) return "deny";
-    for (let rest = domain; rest.includes("."); rest = rest.slice(rest.indexOf(".") + 1)) {
+    const plus = local.indexOf("+");
+    if (ROLES.has(plus < 0 ? local : local.slice(0, plus))) return "deny";
+    for (let rest = domain, dot; (dot = rest.indexOf(".")) >= 0; rest = rest.slice(dot + 1)) {
       if (DOMAINS.has(rest)) return "deny";
     }
     return "allow";
