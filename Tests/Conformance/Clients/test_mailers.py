@@ -4,7 +4,9 @@ import concurrent.futures
 import json
 import math
 import re
+import shutil
 import statistics
+import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -14,7 +16,7 @@ from typing import Any
 import pytest
 
 from api import Api
-from cluster import DEADLINE, FULL, Cluster, address, eventually, outlast
+from cluster import DEADLINE, FULL, ROOT, Cluster, address, eventually, outlast
 from mailers import FRAMEWORKS, LINK, RECEIPT, Application, mail, outage
 from milter import parsed
 from pretender import SILENCE, Pretender, reply, results
@@ -329,6 +331,29 @@ def test_outages_during_a_campaign(framework: str, tmp_path: Path) -> None:
         sink.unthrottled.set()
         eventually(lambda: campaign.do("work") == 0, "an empty queue", 3 * DEADLINE, every=1)
     assert sorted(one for one in sink.recipients if one != BOB) == sorted({*readers} - {*leavers})
+
+
+@pytest.mark.skipif(not shutil.which("ruby"), reason="ruby is missing")
+def test_the_gems_fast_search_finds_what_the_pattern_finds() -> None:
+    program = r"""
+        Quell::InvalidMessage = Class.new(StandardError) { def initialize(*) = super() }
+        search = Quell::Mailer::Placeholder
+        pieces = ["QUELL_UNSUBSCRIBE_URL", "q\r\nuEll _unsubscribe_url", "quell_", "HTTP://",
+                  "https://", "/", " ", "\u00df"]
+        texts = pieces.repeated_permutation(4).map(&:join)
+        wrong = texts.reject do |text|
+          expected = text.b.gsub(search::PATTERN) do
+            break if (!$1 && $`.match?(%r{[\w/]\z})) || $'.match?(/\A\w/)
+            "<link>"
+          end
+          actual = begin search.replace(text, "<link>"); rescue Quell::InvalidMessage; end
+          actual == expected && search.found_in?(text) == search::PATTERN.match?(text.b)
+        end
+        print texts.size, wrong
+        """
+    source = ROOT / "Clients/Ruby/lib/quell/mailer/placeholder.rb"
+    assert subprocess.check_output(
+        ["ruby", "-r", source, "-e", program], text=True, timeout=DEADLINE) == "4096[]"
 
 
 def test_observe_mode_sends_in_an_outage(app: Application, own: Cluster, sink: Sink) -> None:
