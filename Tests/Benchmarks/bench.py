@@ -23,11 +23,12 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "Support"), str(HERE.parent / "Live
 
 ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x", "y", "js",
         "rules", "tls", "arrow", "scan", "addresses", "rule-batch", "tables",
-        "paced", "topics", "cache-miss", "cache-start")
+        "paced", "topics", "cache-miss", "cache-start", "newsletter")
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
-BY_NAME = ("valkey", "sending-day", "spark", "join", "tenants", "years", "seal", "t", "z")
-"""Only when asked for: they need Valkey, Spark, perf or gigabytes of disk."""
+BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
+           "tenants", "years", "seal", "t", "z")
+"""Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y")
 """The rows that release 0.2.0 can run too: the default with `--beside`."""
@@ -120,12 +121,16 @@ def measure(session, keys, counts, begin=lambda position: None):
     from calling import call_rows
     from clustered import majority_rows
     from deployed import deployed_rows, version_rows
+    from fairness import fairness_rows
     from growing import join_rows, tenant_rows
     from handovers import handover_rows
     from lookups import table_rows
     from multitude import multitude_rows
+    from newsletter import mailer_rows, newsletter_rows
+    from opting_out import opt_out_rows
     from overheads import cache_start_rows, miss_rows, paced_rows, topic_rows
     from owned_rules import rule_rows
+    from preparing import prepare_rows
     from reading import http_rows, resp_rows, valkey_rows
     from scanning import scan_rows
     from scripted import batch_rows, script_rows
@@ -141,6 +146,8 @@ def measure(session, keys, counts, begin=lambda position: None):
             "u": upkeep_rows, "w": call_rows, "x": deployed_rows, "y": version_rows,
             "s": subscription_rows, "scan": scan_rows, "addresses": address_rows,
             "valkey": valkey_rows, "sending-day": sending_day_rows, "rule-batch": batch_rows,
+            "prepare": prepare_rows, "opt-out": opt_out_rows, "fairness": fairness_rows,
+            "newsletter": newsletter_rows, "mailers": mailer_rows,
             "arrow": arrow_rows, "spark": spark_rows, "tables": table_rows,
             "paced": paced_rows, "topics": topic_rows,
             "cache-miss": miss_rows, "cache-start": cache_start_rows,

@@ -19,15 +19,15 @@ STANDBY = "standby"
 
 
 class Redis(Server):
-    """Redis without persistence: its best case."""
+    """Redis without persistence, its best case, unless `options` turn it on."""
 
     program = ("redis-server",)
 
-    def __init__(self, folder, port):
+    def __init__(self, folder, port, *options):
         folder.mkdir()
         super().__init__(self.program[0], [
             tool(*self.program), "--port", port, "--bind", "127.0.0.1", "--dir", folder,
-            "--save", "", "--appendonly", "no"], port, folder / "log")
+            "--save", "", "--appendonly", "no", *options], port, folder / "log")
 
 
 class Valkey(Redis):

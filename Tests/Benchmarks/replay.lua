@@ -34,6 +34,7 @@ function init(arguments)
     local headers = {}
     local name, value = header:match("^([^:]+): (.*)$")
     if name then headers[name] = value end
+    if body:sub(1, 1) == "{" then headers["Content-Type"] = "application/json" end
     for line in file:lines() do
         local path, own = line:match("^([^\t]*)\t?(.*)$")
         if name then headers[name] = own ~= "" and own or value end
