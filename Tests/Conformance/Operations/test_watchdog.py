@@ -71,9 +71,11 @@ def test_a_long_start_and_a_long_repair(fresh, manager, tmp_path):
     node.wait_ready()
     disk.arm()
     try:
+        earlier = len(disk.failed)
         Api(node).suppress(address())  # the log still works, so a checkpoint is due
+        # The repair reads the disk on the checkpoint's thread, and must come second.
+        eventually(lambda: disk.failed[earlier:], "a checkpoint that hangs")
         with background([BINARY, "repair", "--deep", "--cluster", cluster.file]) as repair:
-            eventually(lambda: "state.mdb" in disk.failed[-1][2], "a checkpoint that hangs")
             manager.pending()
             assert [manager.next() for _ in range(4)] == [ALIVE] * 4
             assert repair.poll() is None
