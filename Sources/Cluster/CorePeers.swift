@@ -186,8 +186,8 @@ extension Core {
             choosing.ahead = (peer.origin.node, tellNanos: 0)
         }
         guard let slot = voters.slot(of: peer.origin), !lives.isDoubted(peer.origin) else { return }
-        if answer.since == 0, !lives.told(answer.delta, by: peer.origin),
-            !bugs.has(.votersByName)
+        if answer.since == 0, isOnFormerDisk(peer.origin),
+            !lives.told(answer.delta, by: peer.origin), !bugs.has(.votersByName)
         {
             return doubt(peer.origin, into: &effects)
         }

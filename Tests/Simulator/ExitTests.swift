@@ -15,6 +15,7 @@ enum ExitStory: CaseIterable {
     case returnDuringCatchUp, snapshotBesideLearner, lostDiskAndSnapshot, twoOldCopies, outdatedCopy
     case correctedClock, sharedWrongClock, movedReplica, secondDiskDuringCatchUp, twoLostDisks
     case changesOfVoters, listWithoutWrites, readmissionOfConfirmer, recoveryUnderLease
+    case lostDiskDuringReadmission
 
     /// The first broken promise; nil if there is none.
     fileprivate func violation(bug: SeededBugs.Bug? = nil) -> String? {
@@ -47,6 +48,7 @@ enum ExitStory: CaseIterable {
         case .listWithoutWrites: drill.listWithoutWrites()
         case .readmissionOfConfirmer: drill.readmissionOfConfirmer()
         case .recoveryUnderLease: drill.recoveryUnderLease()
+        case .lostDiskDuringReadmission: drill.lostDiskDuringReadmission()
         }
     }
 }
@@ -86,6 +88,16 @@ extension Drill {
         stop(1)
         wipe(1)
         return [accept, "quell voters replace n2"]
+    }
+
+    /// Only n3 has accepted the readmission of n2, which would now leave n3 as the only donor.
+    fileprivate func lostDiskDuringReadmission() -> [String] {
+        world.drops = { message, _, _ in if case .accept = message { true } else { false } }
+        world.run(.replace(slot: "n2", by: "n2"), at: self[2])
+        wait("n3 has accepted") { self[2].core?.choosing.acceptor.accepted != nil }
+        stop(0)
+        wipe(0)
+        return [accept, "quell voters replace n1"]
     }
 
     /// Only n1 and n2 store some opt-outs, both lose them, and no peer remembers the newer disk.
@@ -259,6 +271,11 @@ extension Drill {
         let violation: String = story.violation(bug: bug) ?? "not found"
         #expect(violation.contains(symptom))
     }
+
+    /// In the first, an unfinished readmission blocked `voters replace`. In the others, a node
+    /// distrusted a voter after `recover accept` for the very loss that had been accepted.
+    @Test("drills that once failed", arguments: [1_000_300, 1_000_634, 1_000_848, 1_000_994])
+    func kept(seed: UInt64) { #expect(Drill.random(seed: seed).violation == nil) }
 
     @Test("random drills end by themselves or by the named commands")
     func random() {

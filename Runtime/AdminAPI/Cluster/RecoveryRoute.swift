@@ -236,7 +236,7 @@ extension AdminService {
 }
 
 extension RecoveryState {
-    /// No majority will confirm a lease until an operator acts.
+    /// The voters will not heal until an operator acts.
     fileprivate var isStuck: Bool { distrust?.isStuck ?? false }
 }
 

@@ -52,6 +52,8 @@ extension NodeLoop {
         let kind: HealthFinding.Kind
         switch distrust.state {
         case .outdatedCopy: kind = .bad
+        // Otherwise the node is unready, and that finding names the command.
+        case .tooFewTrusted where proof.isInContact(now: Clock.bootNanoseconds()): kind = .bad
         // A node of an earlier release would take a note for a warning.
         case .unconfirmedDowntime where catalog.has(.essentialStreams): kind = .note
         default: return []

@@ -52,8 +52,16 @@ package struct Diagnosis: Sendable {
             && donors.count >= VoterSet.blocking(voters.outgoing)
         let doubtedCount: Int = slots(.distrusted, .outdated).count
         let lacksDonors: Bool = slots(.learner).count > 0 && slots(.absent, .empty).count > 0
+        // No other change can be chosen before one that a voter has accepted.
+        let begun: VoterSet? = core.choosing.acceptor.accepted?.voters ?? core.choosing.unfinished
+        let spentDonors: Int =
+            begun.map { voters.rebinds(in: $0).count(where: donors.contains) } ?? 0
+        let isBlocked: Bool =
+            spentDonors > 0 && donors.count - spentDonors < VoterSet.blocking(voters.outgoing)
+            && slots(.empty, .distrusted, .outdated).count > 0
         let isStuck: Bool =
-            hasProvenLoss || !hasLease && !canReadmit && (doubtedCount > 0 || lacksDonors)
+            hasProvenLoss || isBlocked
+            || !hasLease && !canReadmit && (doubtedCount > 0 || lacksDonors)
         let present: SlotMask = slots(.outdated, .distrusted, .learner, .trusted, .busy)
         let survivors: [String] = names(slots(.trusted)) + names(present)
         let survivor: String = survivors.contains(name) ? name : survivors.first ?? "NAME"

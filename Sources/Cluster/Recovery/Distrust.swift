@@ -37,8 +37,8 @@ package struct Distrust: Equatable, Sendable {
     package let node: String
     /// The voters that are stopped, or that this node cannot reach.
     package let absent: [String]
-    /// No majority of the voters will confirm a lease until absent voters return or an operator
-    /// acts.
+    /// The voters will confirm no lease, or readmit no voter, until absent voters return or an
+    /// operator acts.
     package let isStuck: Bool
     /// So many disks are in doubt that the operator may want to import opt-outs before accepting.
     let suggestsHold: Bool

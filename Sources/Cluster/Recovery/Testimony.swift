@@ -222,7 +222,7 @@ extension Core {
 
     /// Whether the voter has restarted since it was admitted, so that the cluster relies on its
     /// disk having kept the earlier writes.
-    private func isOnFormerDisk(_ life: Origin) -> Bool {
+    func isOnFormerDisk(_ life: Origin) -> Bool {
         voters.slot(of: life).map { voters.slots[$0].lowestEpoch != life.epoch } ?? false
     }
 }

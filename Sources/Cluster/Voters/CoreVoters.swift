@@ -38,6 +38,8 @@ struct Choosing: Sendable {
     var laggardNanos: UInt64?
     /// This life has said the register of the generation in force again.
     var hasSaidAgain = false
+    /// A list that another voter has accepted, and that this node's last proposal could not finish.
+    var unfinished: VoterSet?
 
     /// Takes note of a ballot; false for one that nobody can have come to by trying.
     mutating func sees(_ ballot: Ballot) -> Bool {
@@ -340,7 +342,9 @@ extension Core {
         switch why {
         case .outbid: return  // again, under a higher ballot, when its time comes
         case .past: refusal = .superseded
-        case .unready: refusal = .unready
+        case .unready:
+            refusal = .unready
+            choosing.unfinished = proposal.adopted?.voters
         }
         choosing.proposal = nil
         if let ticket = proposal.ticket { effects.append(.refuse(ticket, refusal)) }
@@ -365,6 +369,7 @@ extension Core {
         choosing.ahead = nil
         choosing.laggardNanos = nil
         choosing.hasSaidAgain = false
+        choosing.unfinished = nil
         if choosing.acceptor.generation != next.generation + 1 {
             choosing.acceptor = Acceptor(generation: next.generation + 1)
         }

@@ -217,7 +217,7 @@ extension RecoveryState {
         }
         if isStuck, !isClosed {
             print(
-                "STUCK: no check returns allow, because the voters were offline for a long "
+                "STUCK: too few voters are trusted, because they were offline for a long "
                     + "time, were restored from disk copies, have lost writes, or cannot read "
                     + "their witness files. `quell doctor` names the cause.",
                 piped:
@@ -225,6 +225,10 @@ extension RecoveryState {
                     + "witness knows of; nobody is allowed"
             )
             print("opt-outs from \(moment) on may be missing")
+            note(
+                "If `quell doctor` reports a witness file that cannot be read, restore that file "
+                    + "first; the cluster may then continue by itself."
+            )
             let next: String = distrust?.next ?? "run `quell recover accept`"
             return print(
                 "Next: \(next).",
@@ -243,6 +247,11 @@ extension RecoveryState {
             piped: "CLOSED: opt-outs from \(moment) on may be missing; nobody is allowed"
         )
         sayKeys(awake: false)
+        if keys.contains(where: { $0.scopes.contains("import") }) {
+            note(
+                "To import now, create a key: `quell key add NAME --tenant TENANT --scopes import`."
+            )
+        }
         print(
             "Next: import the missing opt-outs from your email provider, revoke again "
                 + "any key that was revoked since then, and run `quell recover accept`.",
