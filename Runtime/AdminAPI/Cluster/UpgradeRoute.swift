@@ -34,6 +34,16 @@ extension AdminService {
             let who = behind.joined(separator: ", ")
             throw Refused(.conflict, "Not every member runs format \(format): \(who).")
         }
+        let caches: [String] = monitor.health.findings.filter { $0.cause == "older_cache" }.map(
+            \.node
+        )
+        guard caches.isEmpty else {
+            throw Refused(
+                .conflict,
+                "These cache nodes run an earlier release, and could no longer connect: "
+                    + "\(caches.joined(separator: ", ")). Upgrade or stop them first."
+            )
+        }
         let reply = AdminAnswer.object { $0.field("format", Int(format)) }
         return try set([(.format(format), final: false)], by: admin, exchange, reply)
     }

@@ -1,4 +1,5 @@
-// The findings about a node's overdue rules, and about a cache node's outbox and upstream nodes.
+// The findings about a node's overdue rules, and about a cache node's release, outbox and upstream
+// nodes.
 
 import Cluster
 import EventLoop
@@ -11,7 +12,21 @@ import Suppression
 extension NodeLoop {
     /// This node's own findings of these kinds.
     var edgeFindings: [HealthFinding] {
-        overdueRules.map(overdueFinding) + (holders.map { outboxFindings($0) + upstream($0) } ?? [])
+        overdueRules.map(overdueFinding) + olderCaches
+            + (holders.map { outboxFindings($0) + upstream($0) } ?? [])
+    }
+
+    /// Cache nodes are no members, so only this finding tells `upgrade finalize` about them.
+    private var olderCaches: [HealthFinding] {
+        (peers.server?.links ?? []).compactMap { link in
+            guard !link.peer.holdsAll, link.protocolVersion < config.release.format else {
+                return nil
+            }
+            let name: String = String(decoding: link.peer.name, as: UTF8.self)
+            let problem: String = "cache node \(name) runs an earlier release"
+            let next: String = "upgrade it before `quell upgrade finalize`"
+            return HealthFinding(.advice, "older_cache", node: name, problem, next: next)
+        }
     }
 
     private func finding(

@@ -92,6 +92,24 @@ def test_a_function_that_older_nodes_refuse_waits_for_finalize(fresh):
     assert done.returncode == 64 and "upgrade finalize" in done.stderr, done
 
 
+def test_finalize_waits_for_an_older_cache_node(fresh):
+    """It could not connect afterwards. It has two upstream nodes, so one voter only hears of it."""
+    cluster = fresh(nodes=3, caches=1, release=NEWEST - 1)
+    for node in cluster.nodes:
+        node.stop()
+        become(node)
+        node.wait_ready()
+    for node in cluster.nodes:
+        env = {"QUELL_ADMIN_URL": f"http://{node.admin}", "QUELL_ADMIN_KEY": cluster.admin_key}
+        eventually(lambda env=env: "cache node c1 runs an earlier release"
+                   in quell("doctor", env=env).stdout, "the finding")
+        refused = quell("upgrade", "finalize", env=env)
+        assert refused.returncode != 0 and "connect: c1." in refused.stderr, refused
+    cluster.caches[0].stop()
+    become(cluster.caches[0])
+    cluster.finalize().caches[0].wait_ready()
+
+
 def test_until_finalized_the_release_before_starts_again(older):
     """The new release writes what it found; after `finalize` the old one is refused with 78."""
     node, reader = older.nodes[2], address()
