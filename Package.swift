@@ -254,7 +254,7 @@ let package = Package(
             dependencies: ["Mail", "Suppression"],
             swiftSettings: strict
         ),
-        .target(name: "Milter", swiftSettings: strict),
+        .target(name: "Milter", dependencies: ["Suppression", "Wire"], swiftSettings: strict),
         .target(
             name: "EventLoop",
             dependencies: ["CUV"],

@@ -1,5 +1,7 @@
 // Operations on the ASCII text of headers, which is kept as bytes because it may not be UTF-8.
 
+import Wire
+
 extension UInt8 {
     static let cr: UInt8 = 0x0d
     static let lf: UInt8 = 0x0a
@@ -31,8 +33,21 @@ extension BidirectionalCollection<UInt8> {
 extension [UInt8] {
     /// The index after the line that includes `start`, and at most `end`.
     func endOfLine(from start: Int, before end: Int) -> Int {
-        var at: Int = start
-        while at < end, self[at] != .lf { at += 1 }
-        return Swift.min(at + 1, end)
+        span.extracting(first: end).offset(of: .lf, from: start).map { $0 + 1 } ?? end
+    }
+}
+
+extension Span<UInt8> {
+    /// The first index from `start` on that has this lower-case letter, in either case.
+    func offset(ofLetter letter: UInt8, from start: Int) -> Int? {
+        // In windows, so that a text with only one of the two cases is not searched again and
+        // again.
+        for first in stride(from: start, to: count, by: 256) {
+            let window: Span<UInt8> = extracting(first: first + 256)
+            let lower: Int? = window.offset(of: letter, from: first)
+            let before: Span<UInt8> = window.extracting(first: lower ?? window.count)
+            if let found = before.offset(of: letter & ~0x20, from: first) ?? lower { return found }
+        }
+        return nil
     }
 }

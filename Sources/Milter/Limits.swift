@@ -20,6 +20,8 @@ enum Limits {
     static let nestingCount: Int = 10
     /// Placeholders in one message; each grows to a link of up to 400 characters.
     static let placeholdersCount: Int = 100
+    /// Decoded text that a message keeps while it is checked; more is decoded a second time.
+    static let keptTextBytes: Int = 1 << 20
     /// A line of mail without its CRLF (RFC 5322, 2.1.1); Postfix breaks longer ones after signing.
     static let lineBytes: Int = 998
     /// A line of base64 or quoted-printable (RFC 2045, 6.7 and 6.8).

@@ -99,7 +99,7 @@ package struct MessagePlan {
     }
 
     /// Bytes that the plan keeps.
-    package var sizeBytes: Int { message.sizeBytes }
+    package var sizeBytes: Int { message.sizeBytes + (placeholder?.keptBytes ?? 0) }
 
     /// Whether the message is sent if the node cannot decide; it then gets no link.
     package var failsOpen: Bool { message.options.failsOpen && placeholder?.parts.isEmpty != false }
@@ -134,7 +134,7 @@ package struct MessagePlan {
         } else if options.rechecks || options.failsOpen && queue == .marketing, let check {
             RecheckLabel(check).add(to: &edits, sender: message.sender)
         }
-        try placeholder?.replace(with: link.url, in: message, &edits)
+        placeholder?.replace(with: link.url, in: message, &edits)
         return edits
     }
 }

@@ -9,7 +9,10 @@ struct Placeholder {
     static let name: String = "QUELL_UNSUBSCRIBE_URL"
     private static let word: [UInt8] = name.utf8.map(\.folded)
 
-    private(set) var parts: [MIMEPart] = []
+    /// Each with its decoded text unless that is large, and what the link replaces in that text.
+    private(set) var parts: [(part: MIMEPart, text: [UInt8]?, links: [Range<Int>])] = []
+    /// The bytes of those texts.
+    private(set) var keptBytes: Int = 0
 
     /// Finds the parts; throws if a placeholder cannot be replaced.
     init(in message: MilterMessage) throws(MilterError) {
@@ -25,32 +28,29 @@ struct Placeholder {
             try refuse(in: at..<part.range.lowerBound)
             at = part.range.upperBound
             guard Self.mayBeText(part) else { continue }
-            let found: Int = try Self.links(in: part.encoding.decode(body[part.range])).count
-            guard found > 0 else { continue }
+            let text: [UInt8] = part.encoding.decode(body[part.range])
+            let links: [Range<Int>] = try Self.links(in: text)
+            guard !links.isEmpty else { continue }
             if let obstacle = part.obstacle { throw Self.cannotReplace("in \(obstacle)") }
-            count += found
+            count += links.count
             guard count <= Limits.placeholdersCount else { throw Self.tooMany }
-            parts.append(part)
+            let fits: Bool = keptBytes + text.count <= Limits.keptTextBytes
+            if fits { keptBytes += text.count }
+            parts.append((part, fits ? text : nil, links))
         }
         try refuse(in: at..<body.count)
     }
 
     /// Puts the link into the body, and changes the transfer encoding where a line gets too long.
-    func replace(
-        with url: String,
-        in message: MilterMessage,
-        _ edits: inout MessageEdits
-    ) throws(MilterError) {
+    func replace(with url: String, in message: MilterMessage, _ edits: inout MessageEdits) {
         guard !parts.isEmpty else { return }
         let old: [UInt8] = message.body
         var body: [UInt8] = []
         var at: Int = 0
-        for part in parts {
+        for (part, kept, links) in parts {
+            let decoded: [UInt8] = kept ?? part.encoding.decode(old[part.range])
             let link: [UInt8] = part.type.hasSuffix("html") ? Self.escaped(url) : Array(url.utf8)
-            let text: [UInt8] = try Self.replace(
-                in: part.encoding.decode(old[part.range]),
-                by: link
-            )
+            let text: [UInt8] = Self.replace(links, in: decoded, by: link)
             let isRecoded: Bool = part.encoding == .identity && Self.hasLongLine(text)
             let field: String = "content-transfer-encoding"
             body += old[at..<(part.header?.range ?? part.range).lowerBound]
@@ -96,21 +96,20 @@ struct Placeholder {
     /// The next placeholder, in any case and even if a line break or UTF-16 has split it.
     private static func next(in text: [UInt8], from start: Int) -> Range<Int>? {
         let word: [UInt8] = word
+        let bytes: Span<UInt8> = text.span
         var first: Int = start
-        while first < text.count {
-            if text[first] | 0x20 == word[0] {
-                var (at, matched): (Int, Int) = (first, 0)
-                while at < text.count, matched < word.count {
-                    if text[at].folded == word[matched] {
-                        matched += 1
-                    } else if !text[at].isBlank, text[at] != 0 {
-                        break
-                    }
-                    at += 1
+        while let found = bytes.offset(ofLetter: word[0], from: first) {
+            var (at, matched): (Int, Int) = (found, 0)
+            while at < text.count, matched < word.count {
+                if text[at].folded == word[matched] {
+                    matched += 1
+                } else if !text[at].isBlank, text[at] != 0 {
+                    break
                 }
-                if matched == word.count { return first..<at }
+                at += 1
             }
-            first += 1
+            if matched == word.count { return found..<at }
+            first = found + 1
         }
         return nil
     }
@@ -140,15 +139,19 @@ struct Placeholder {
         return ranges
     }
 
-    private static func replace(in text: [UInt8], by link: [UInt8]) throws(MilterError) -> [UInt8] {
+    private static func replace(_ links: [Range<Int>], in text: [UInt8], by link: [UInt8])
+        -> [UInt8]
+    {
         var result: [UInt8] = []
+        result.reserveCapacity(text.count + links.count * link.count)
         var at: Int = 0
-        for range in try links(in: text) {
+        for range in links {
             result += text[at..<range.lowerBound]
             result += link
             at = range.upperBound
         }
-        return result + text[at...]
+        result += text[at...]
+        return result
     }
 
     /// A public URL has no `"`, `<` or `>`, but may have the other two characters that HTML reads.
@@ -157,10 +160,14 @@ struct Placeholder {
     }
 
     private static func hasLongLine(_ text: [UInt8]) -> Bool {
-        var length: Int = 0
-        for byte in text where byte != .cr {
-            length = byte == .lf ? 0 : length + 1
-            if length > Limits.lineBytes { return true }
+        var start: Int = 0
+        while start < text.count {
+            let line: Range<Int> = start..<text.endOfLine(from: start, before: text.count)
+            start = line.upperBound
+            guard line.count > Limits.lineBytes else { continue }
+            if text[line].count(where: { $0 != .cr && $0 != .lf }) > Limits.lineBytes {
+                return true
+            }
         }
         return false
     }

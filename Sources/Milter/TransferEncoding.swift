@@ -2,6 +2,9 @@
 //
 // Decoding is lenient, as in mail programs: what is not an escape is taken as it is.
 
+import Suppression
+import Wire
+
 /// A value of Content-Transfer-Encoding.
 enum TransferEncoding: Equatable, Sendable {
     case identity, quotedPrintable, base64, unknown
@@ -27,39 +30,40 @@ enum TransferEncoding: Equatable, Sendable {
     }
 
     func decode(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
-        switch self {
-        case .identity, .unknown: Array(bytes)
-        case .quotedPrintable: Self.decodeQuoted(Array(bytes))
-        case .base64: Self.decodeBase64(bytes)
+        if self == .identity || self == .unknown { return Array(bytes) }
+        var text: [UInt8] = []
+        text.append(atMost: bytes.count) { out in
+            if self == .base64 { return Self.decodeBase64(bytes.span, into: &out) }
+            Self.decodeQuoted(bytes.span, into: &out)
         }
+        return text
     }
 
     /// Encodes a text; with `endsLine`, the result ends with a line break that adds no content.
     func encode(_ text: [UInt8], endsLine: Bool) -> [UInt8] {
-        switch self {
-        case .identity, .unknown: return text
-        case .base64: return Self.encodeBase64(text) + (endsLine ? [.cr, .lf] : [])
-        case .quotedPrintable:
-            let encoded: [UInt8] = Self.encodeQuoted(text)
-            return endsLine && encoded.last != .lf ? encoded + "=\r\n".utf8 : encoded
+        if self == .identity || self == .unknown { return text }
+        var bytes: [UInt8] = []
+        // At most three bytes for each, and a line break for every 24 of them.
+        bytes.append(atMost: 3 * text.count + text.count / 4 + 8) { out in
+            if self == .base64 { return Self.encodeBase64(text.span, into: &out) }
+            Self.encodeQuoted(text.span, into: &out)
         }
+        if endsLine, bytes.last != .lf { bytes += (self == .base64 ? "\r\n" : "=\r\n").utf8 }
+        return bytes
     }
 
-    private static func decodeQuoted(_ bytes: [UInt8]) -> [UInt8] {
-        var text: [UInt8] = []
-        text.reserveCapacity(bytes.count)
+    private static func decodeQuoted(_ bytes: Span<UInt8>, into out: inout ByteWriter) {
+        let nibbles: [Int] = nibbles
         var at: Int = 0
         while at < bytes.count {
-            let byte: UInt8 = bytes[at]
-            at += 1
-            guard byte == equals else {
-                text.append(byte)
-                continue
-            }
+            let escape: Int = bytes.offset(of: equals, from: at) ?? bytes.count
+            out.put(bytes.extracting(at..<escape))
+            guard escape < bytes.count else { return }
+            at = escape + 1
             if at + 1 < bytes.count {
                 let (high, low): (Int, Int) = (nibbles[Int(bytes[at])], nibbles[Int(bytes[at + 1])])
                 if high >= 0, low >= 0 {
-                    text.append(UInt8(high << 4 | low))
+                    out.put(byte: UInt8(high << 4 | low))
                     at += 2
                     continue
                 }
@@ -67,76 +71,84 @@ enum TransferEncoding: Equatable, Sendable {
             // A soft line break, which may have white space before it.
             var end: Int = at
             while end < bytes.count, bytes[end].isBlank, bytes[end] != .lf { end += 1 }
-            if end == bytes.count || bytes[end] == .lf { at = end + 1 } else { text.append(byte) }
+            if end == bytes.count || bytes[end] == .lf {
+                at = end + 1
+            } else {
+                out.put(byte: equals)
+            }
         }
-        return text
     }
 
-    private static func encodeQuoted(_ text: [UInt8]) -> [UInt8] {
-        var bytes: [UInt8] = []
-        var column: Int = 0
-        var at: Int = 0
-        func isBreak(_ at: Int) -> Bool {
-            at + 1 < text.count && text[at] == .cr && text[at + 1] == .lf
-        }
+    private static func encodeQuoted(_ text: Span<UInt8>, into out: inout ByteWriter) {
+        let digits: [UInt8] = digits
+        var (column, at): (Int, Int) = (0, 0)
         while at < text.count {
-            if isBreak(at) {
-                bytes += [.cr, .lf]
+            if isBreak(in: text, at: at) {
+                out.put("\r\n")
                 (column, at) = (0, at + 2)
                 continue
             }
             // Room for an escape and for the `=` of a soft break.
             if column + 4 > Limits.encodedLineBytes {
-                bytes += [equals, .cr, .lf]
+                out.put("=\r\n")
                 column = 0
             }
-            let byte: UInt8 = text[at]
-            at += 1
-            let isLiteral: Bool =
-                switch byte {
-                case 0x20, 0x09: at < text.count && !isBreak(at)
-                // A line that begins with a hyphen could be read as a MIME boundary.
-                case 0x2d: column > 0
-                default: byte > 0x20 && byte < 0x7f && byte != equals
-                }
-            if isLiteral {
-                bytes.append(byte)
+            let last: Int = min(text.count, at + Limits.encodedLineBytes - 3 - column)
+            // A line that begins with a hyphen could be read as a MIME boundary.
+            let mayCopy: Bool = column > 0 || text[at] != UInt8(ascii: "-")
+            var end: Int = at
+            while mayCopy, end < last, isLiteral(in: text, at: end) { end += 1 }
+            if end > at {
+                out.put(text.extracting(at..<end))
+                (column, at) = (column + end - at, end)
             } else {
-                bytes += [equals, digits[Int(byte >> 4)], digits[Int(byte & 15)]]
+                out.put(byte: equals)
+                out.put(byte: digits[Int(text[at] >> 4)])
+                out.put(byte: digits[Int(text[at] & 15)])
+                (column, at) = (column + 3, at + 1)
             }
-            column += isLiteral ? 1 : 3
         }
-        return bytes
     }
 
-    private static func decodeBase64(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
-        var text: [UInt8] = []
-        text.reserveCapacity(bytes.count)
+    @inline(__always)
+    private static func isBreak(in text: Span<UInt8>, at: Int) -> Bool {
+        at + 1 < text.count && text[at] == .cr && text[at + 1] == .lf
+    }
+
+    /// Whether quoted-printable keeps a byte as it is; it keeps no white space that ends a line.
+    @inline(__always)
+    private static func isLiteral(in text: Span<UInt8>, at: Int) -> Bool {
+        let byte: UInt8 = text[at]
+        if byte > 0x20 { return byte < 0x7f && byte != equals }
+        return (byte == 0x20 || byte == 0x09) && at + 1 < text.count
+            && !isBreak(in: text, at: at + 1)
+    }
+
+    private static func decodeBase64(_ bytes: Span<UInt8>, into out: inout ByteWriter) {
+        let sextets: [Int] = sextets
         var (bits, count): (Int, Int) = (0, 0)
-        for byte in bytes {
-            if byte == equals { count = 0 }
-            let sextet: Int = sextets[Int(byte)]
+        for at in bytes.indices {
+            if bytes[at] == equals { count = 0 }
+            let sextet: Int = sextets[Int(bytes[at])]
             guard sextet >= 0 else { continue }
             bits = (bits << 6 | sextet) & 0xffff
             count += 6
             guard count >= 8 else { continue }
             count -= 8
-            text.append(UInt8(truncatingIfNeeded: bits >> count))
+            out.put(byte: UInt8(truncatingIfNeeded: bits &>> count))
         }
-        return text
     }
 
-    private static func encodeBase64(_ text: [UInt8]) -> [UInt8] {
-        var bytes: [UInt8] = []
+    private static func encodeBase64(_ text: Span<UInt8>, into out: inout ByteWriter) {
+        let alphabet: [UInt8] = alphabet
         for start in stride(from: 0, to: text.count, by: 3) {
-            if start > 0, start % (Limits.encodedLineBytes / 4 * 3) == 0 { bytes += [.cr, .lf] }
+            if start > 0, start % (Limits.encodedLineBytes / 4 * 3) == 0 { out.put("\r\n") }
             let count: Int = min(3, text.count - start)
             var bits: Int = 0
             for at in 0..<3 { bits = bits << 8 | (at < count ? Int(text[start + at]) : 0) }
             for at in 0..<4 {
-                bytes.append(at <= count ? alphabet[bits >> (18 - 6 * at) & 63] : equals)
+                out.put(byte: at <= count ? alphabet[bits >> (18 - 6 * at) & 63] : equals)
             }
         }
-        return bytes
     }
 }

@@ -16,7 +16,7 @@ enum ImportTable {
         "Sources/Unpack": platform.union(["CUnpack", "Crypto", "Foundation"]),
         "Sources/Mail": ["Suppression", "CGMime", "FunctionKit"],
         "Sources/Disk": ["Glibc"],
-        "Sources/Milter": [],
+        "Sources/Milter": ["Suppression", "Wire"],
         "Sources/FunctionKit": ["Suppression"],
         "Sources/Cluster": ["Suppression", "Wire"],
         "Sources/Address": ["Suppression", "CUnicode", "CDigest", "Glibc"],
