@@ -55,4 +55,7 @@ enum Limits {
     /// What one standstill counts at most: a day, far beyond every lease and deadline, and no
     /// reading of any clock can add up to an overflow.
     static let standstillNanos: UInt64 = 86_400_000_000_000
+
+    /// Nanoseconds of a `TimeSlice`; the poll between two slices takes a few microseconds.
+    static let sliceNanos: UInt64 = 1_000_000
 }

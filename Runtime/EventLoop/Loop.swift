@@ -7,7 +7,8 @@
 // I/O callbacks only parse and append events; the turn lets the machines step once over all of them
 // with one `now`, and flushes each connection once (DESIGN 3). It runs after I/O, and again before
 // blocking, because a timer or close callback may have appended events that must not wait for the
-// next packet. `again()` cuts work short without losing it: the next poll does not block.
+// next packet. `again()` cuts work short without losing it: the next poll does not block, and no
+// turn precedes it.
 //
 // A loop is confined to the thread that runs it. Its memory is libuv's until `uv_loop_close` says
 // 0, so `close()` insists that nothing is left open instead of leaking what is.
@@ -18,7 +19,7 @@ internal import CUV
 public protocol Turn: AnyObject {
     /// Steps the machines and flushes.
     ///
-    /// Called twice an iteration, so it must be cheap when there is nothing to do.
+    /// Called up to twice an iteration, so it must be cheap when there is nothing to do.
     func turn(loop: Loop)
 }
 
@@ -74,6 +75,8 @@ public final class Loop {
         }
         _ = unsafe uv_prepare_start(preparing) { handle in
             let loop = unsafe owner(handle?.pointee.data, as: Loop.self)
+            // Work that was cut short waits for the poll, so that new requests go first.
+            guard !loop.isAgain else { return }
             loop.takeTurn()
             loop.keepVigil()
         }

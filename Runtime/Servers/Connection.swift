@@ -7,8 +7,8 @@
 //        v
 //     leaving: what is said leaves, our half closes, what still comes is dropped; then the end
 //
-// Answers of one turn leave in one write. Buffers belong to the server and are borrowed while there
-// is something in them, so an idle connection costs little.
+// Answers leave in one write per flush, and a large one in several. Buffers belong to the server
+// and are borrowed while there is something in them, so an idle connection costs little.
 
 internal import EventLoop
 
@@ -27,7 +27,7 @@ class Connection: StreamOwner {
     final var tls: TLSSession?
     /// What has come and is not served yet.
     final var input: [UInt8] = []
-    /// What is said in this turn.
+    /// Answers that have not been flushed in full.
     final var output: [UInt8] = []
     final var phase = Phase.reading
     /// The number of the current request.
@@ -37,6 +37,8 @@ class Connection: StreamOwner {
     final let home: Server
     private var isListed = false
     private var isDirty = false
+    /// Bytes at the front of `output` that earlier flushes have written.
+    private var flushedBytes: Int = 0
     private var hasShutDown = false
     /// Bytes that came after the last answer, and the time in which they did.
     private var dropped = 0
@@ -57,10 +59,13 @@ class Connection: StreamOwner {
     // MARK: what a protocol says
 
     /// Serves what is ready, up to the bound of a turn.
-    ///
-    /// - Returns: the words that it looked at, for a bound over all connections; 0 where the work
-    ///   of a turn is bounded otherwise.
-    func serveReady() -> Int { preconditionFailure("each protocol serves") }
+    func serveReady(in slice: TimeSlice) { preconditionFailure("each protocol serves") }
+
+    /// Whose work the next turn of this connection is; see `Lane`.
+    var owner: UInt64 { 0 }
+
+    /// Whether that turn probably takes much longer than a single check.
+    var isBatch: Bool { phase == .ready && input.count > Limits.smallRequestBytes }
 
     /// Reads what has come into `input`.
     ///
@@ -95,6 +100,9 @@ class Connection: StreamOwner {
         Exchange(slot: place.slot, generation: place.generation, request: request)
     }
 
+    /// Bytes of answers that the peer has not taken yet.
+    final var unsentBytes: Int { output.count - flushedBytes + stream.queuedBytes }
+
     /// True if this request is the one that waits for its answer.
     final func awaits(_ exchange: Exchange) -> Bool {
         phase == .waiting && request == exchange.request
@@ -108,11 +116,10 @@ class Connection: StreamOwner {
     }
 
     /// `serveReady`, or reading on; afterwards there is at most one entry in the list again.
-    final func takeTurn() -> Int {
+    final func takeTurn(in slice: TimeSlice) {
         isListed = false
-        guard phase == .leaving else { return serveReady() }
+        guard phase == .leaving else { return serveReady(in: slice) }
         if !hasPeerFinished { stream.startReading() }
-        return 0
     }
 
     /// Asks to be flushed at the end of this turn.
@@ -157,14 +164,19 @@ class Connection: StreamOwner {
         if kept > 0 { _ = home.keeps(0, insteadOf: &kept, of: payer) }  // less is always possible
     }
 
-    /// Sends all answers since the last flush in one write.
+    /// Sends the answers since the last flush in one write, or the next part of a large one.
     final func flush() {
         isDirty = false
         guard !stream.isClosing else { return giveBack() }
-        home.traffic.sentBytes += output.count
-        if let tls { tls.write(output, to: stream) } else { stream.write(output.span) }
-        output.removeAll(keepingCapacity: true)
+        let end: Int = min(output.count, flushedBytes + Limits.writeBytesPerTurn)
+        write(flushedBytes..<end)
         watch.wrote(queued: stream.queuedBytes, limit: home.after(Limits.stallMilliseconds))
+        guard end == output.count else {
+            flushedBytes = end
+            return markDirty()
+        }
+        flushedBytes = 0
+        output.removeAll(keepingCapacity: true)
         if isSending, stream.queuedBytes < Limits.writeQueueBytes { list() }
         if phase == .leaving, !hasShutDown {
             hasShutDown = true
@@ -174,6 +186,13 @@ class Connection: StreamOwner {
         }
         giveBack()
         if home.isDraining { drain() }
+    }
+
+    private func write(_ range: Range<Int>) {
+        let all: [UInt8] = output  // shared, not copied
+        home.traffic.sentBytes += range.count
+        guard let tls else { return stream.write(all.span.extracting(range)) }
+        tls.write(all.span.extracting(range), to: stream)
     }
 
     /// What is said leaves, then the end.
@@ -194,7 +213,7 @@ class Connection: StreamOwner {
 
     /// What was to come will not come any more; earlier answers still leave.
     final func leaveUnread() {
-        if stream.queuedBytes == 0 { stream.close() } else { leave() }
+        if stream.queuedBytes == 0, output.isEmpty { stream.close() } else { leave() }
     }
 
     /// Ends at the next chance: now if nothing is in flight, else with the next answer.
@@ -301,6 +320,7 @@ class Connection: StreamOwner {
         endHandshake(nil)
         phase = .leaving
         output.removeAll(keepingCapacity: true)
+        flushedBytes = 0
         giveBack()
         keepNothing()
         home.forget(place)

@@ -59,9 +59,12 @@ enum Limits {
     /// Requests of one connection served in one turn, before the others' turn (pipelining depth).
     static let requestsPerTurn = 16
 
-    /// Words of RESP commands after which a server's turn ends and the loop polls again: 16,384
-    /// checks at 0.2 us each keep another connection's check waiting for 3 ms.
-    static let wordsPerServerTurn = 16_384
+    /// Bytes of a connection's waiting requests above which they count as a batch: a browser's
+    /// one-click request has about 800, and so have 25 addresses.
+    static let smallRequestBytes: Int = 2_048
+
+    /// Bytes of a connection that one flush encrypts and writes: about 0.3 ms.
+    static let writeBytesPerTurn: Int = 262_144
 
     /// Answered bytes that may wait for a reader before its next request is served.
     static let writeQueueBytes = 65_536

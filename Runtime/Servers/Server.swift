@@ -6,8 +6,8 @@
 //
 // A protocol adds a subclass of `Connection`, which reads and answers, and one of `Server`, which
 // makes it. The server owns no turn: its node calls `serveReady` and `flush` from the loop's turn,
-// in between whatever machines have to step, so that a request that came in this iteration is
-// answered in it and every connection is written to once.
+// in between whatever machines have to step. Small requests are answered in the iteration in which
+// they came, for one time slice. Batches, and whatever did not fit, take turns in the backlog.
 //
 // A slot is reused, its generation never within 2^32 tenants, so a number from an earlier tenant
 // names nobody. Deadlines are compared by one sweep twice a second instead of a timer a connection:
@@ -114,6 +114,7 @@ public class Server: ListenerOwner {
     private var freeSlots: [UInt32] = []
     private var peers: [PeerKey: Int] = [:]
     private var ready: [Connection] = []
+    private var backlog: Backlog<Connection> = Backlog()
     private var dirtied: [Connection] = []
     private var spare: [[UInt8]] = []
     private var unfinishedBytes = 0
@@ -256,23 +257,48 @@ public class Server: ListenerOwner {
 
     // MARK: turns
 
-    /// Serves every connection that has something to serve, up to a bound of work; part of the
-    /// turn.
+    /// `serveArrivals` and `serveBacklog`, for a node that has nothing to do in between.
     public final func serveReady() {
+        serveArrivals()
+        serveBacklog()
+    }
+
+    /// Serves new small requests for one time slice, and moves the others to the backlog.
+    public final func serveArrivals() {
         handshakes?.deliver(on: self)
         guard !ready.isEmpty else { return }
-        var serving: [Connection] = []
-        swap(&ready, &serving)
-        var words = 0
-        var served = 0
-        while served < serving.count, words < Limits.wordsPerServerTurn {
-            words += serving[served].takeTurn()
-            served += 1
+        var arrivals: [Connection] = []
+        swap(&ready, &arrivals)
+        let slice: TimeSlice = TimeSlice(loop.clock)
+        var isOver: Bool = false
+        for connection in arrivals {
+            let mustWait: Bool = isOver || connection.isBatch
+            // The owner is looked up only under load.
+            if mustWait || !backlog.isEmpty {
+                let lane: Lane = Lane(owner: connection.owner, isBatch: connection.isBatch)
+                if mustWait || backlog.contains(lane) {
+                    backlog.append(connection, to: lane)
+                    continue
+                }
+            }
+            connection.takeTurn(in: slice)
+            isOver = slice.isOver
         }
-        // Those who had no turn now are first in the next; their place is not lost to the busy.
-        serving.removeFirst(served)
-        serving.append(contentsOf: ready)
-        swap(&ready, &serving)
+        arrivals.removeAll(keepingCapacity: true)
+        if ready.isEmpty { swap(&ready, &arrivals) }
+    }
+
+    /// Whether requests wait for `serveBacklog`.
+    public final var hasBacklog: Bool { !backlog.isEmpty }
+
+    /// Serves the backlog for one time slice, and at least one request of it.
+    public final func serveBacklog() {
+        guard hasBacklog else { return }
+        let slice: TimeSlice = TimeSlice(loop.clock)
+        while let (lane, connection) = backlog.next() {
+            connection.takeTurn(in: slice)
+            if slice.isOver { return backlog.endTurn(of: lane) }
+        }
     }
 
     /// Writes to every connection that has answers; the end of the turn.
@@ -284,7 +310,7 @@ public class Server: ListenerOwner {
             batch.removeAll(keepingCapacity: true)
             if dirtied.isEmpty { swap(&dirtied, &batch) }
         }
-        if !ready.isEmpty { loop.again() }
+        if !ready.isEmpty || hasBacklog || !dirtied.isEmpty { loop.again() }
     }
 
     /// `serveReady` and `flush`, for a node that has nothing to do in between.
@@ -327,6 +353,7 @@ public class Server: ListenerOwner {
         handshakes?.results.close()
         for connection in slots { connection?.stream.close() }
         ready.removeAll()
+        backlog = Backlog()
         dirtied.removeAll()
         spare.removeAll()
     }

@@ -1,10 +1,11 @@
 // Answers that are too long for one turn: a batch of checks, an export.
 //
-// A turn does a bounded piece for each tenant, its jobs one after the other, and then serves the
-// others; the loop does not sleep while a piece is left. So a client that asks for 10,000 verdicts
+// Tenants take turns, and so do the jobs of one tenant. Each does a piece of about a millisecond,
+// and the loop does not sleep while a piece is left. So a client that asks for 10,000 verdicts
 // delays nobody else's single check by more than one piece, and thirty of them no other tenant's
 // batch by more than one.
 
+import EventLoop
 import NodeAPI
 import NodeCatalog
 import NodeShared
@@ -26,6 +27,8 @@ package final class JobQueue {
     package private(set) var jobs: [Exchange: any Job] = [:]
     /// Counts the turns in which jobs did something.
     private var turn: UInt64 = 0
+    /// The turn of each tenant's last piece, while any job exists.
+    private var lastTurns: [TenantID: UInt64] = [:]
 
     package init(worker: WorkerContext) {
         self.worker = worker
@@ -36,17 +39,22 @@ package final class JobQueue {
         set { jobs[exchange] = newValue }
     }
 
-    /// Does a piece for every tenant, of the job that has waited longest.
-    ///
-    /// - Returns: true while some job can go on at once.
-    package func step() -> Bool {
-        guard !jobs.isEmpty else { return false }
-        turn += 1
-        for case let job as any Job in chosen(from: jobs.values.lazy.map { $0 }) {
-            job.lastTurn = turn
+    /// Whether some job can go on at once.
+    package var hasWork: Bool { !jobs.isEmpty && jobs.values.contains { !$0.isWaiting } }
+
+    /// Does a piece for one tenant after the other, longest waiting first, for one time slice.
+    package func step() {
+        guard !jobs.isEmpty else { return }
+        let slice: TimeSlice = TimeSlice(worker.clock)
+        let next: [any TakesTurns] = chosen(from: jobs.values.lazy.map { $0 })
+            .sorted { lastTurns[$0.tenant] ?? 0 < lastTurns[$1.tenant] ?? 0 }
+        for case let job as any Job in next {
+            turn += 1
+            (job.lastTurn, lastTurns[job.tenant]) = (turn, turn)
             if job.step(on: worker) { jobs[job.exchange] = nil }
+            if slice.isOver { break }
         }
-        return jobs.values.contains { !$0.isWaiting }
+        if jobs.isEmpty { lastTurns.removeAll() }
     }
 
     /// Whether a tenant may begin another long answer; says so where it may not.
@@ -85,7 +93,9 @@ final class CheckJob: Job {
     /// Some of the verdicts are not yet counted.
     private var waitsForCounts = false
     /// The piece that waits for an upstream node.
-    private var hashed: CheckService.HashedAddresses?
+    private var hashed: HashedAddresses?
+    /// The addresses of the next piece; it follows the time that the last piece took.
+    private var pieceCount: Int
 
     init(
         _ exchange: Exchange,
@@ -104,6 +114,8 @@ final class CheckJob: Job {
         isPreview = question.isPreview
         self.key = key
         (scope, streamClass) = place
+        // On a cache node each piece costs a round trip, so it keeps its full size.
+        pieceCount = checks.cache == nil ? Limits.linksPerTurnCount : reply.pieceCount
         verdicts.reserveCapacity(reply.addresses.count)
     }
 
@@ -121,9 +133,11 @@ final class CheckJob: Job {
         }
         do {
             // The previous piece may have waited for a frequency cap, and is final only now.
-            try reply.addResults(verdicts, atMost: reply.pieceCount, on: worker)
-            if reply.lags(behind: verdicts) { return false }
-            if verdicts.count < reply.addresses.count, judges(a: tenant, on: worker) {
+            let isNew: Bool =
+                !reply.lags(behind: verdicts) && verdicts.count < reply.addresses.count
+            let slice: TimeSlice = TimeSlice(worker.clock)
+            defer { if isNew { resizePieces(by: slice) } }
+            if isNew, judges(a: tenant, on: worker) {
                 isWaiting = true
                 return false
             }
@@ -143,10 +157,16 @@ final class CheckJob: Job {
 }
 
 extension CheckJob {
+    private func resizePieces(by slice: TimeSlice) {
+        guard checks.cache == nil else { return }
+        let fitting: Int = slice.fitting(after: pieceCount)
+        pieceCount = min(max(fitting, Limits.smallestPieceCount), reply.pieceCount)
+    }
+
     /// Judges a piece; true when it waits for what functions count, or for a holder.
     private func judges(a tenant: KnownTenant, on worker: WorkerContext) -> Bool {
         let first = verdicts.count
-        let count: Int = worker.cache?.scanPieceCount ?? reply.pieceCount
+        let count: Int = worker.cache?.scanPieceCount ?? pieceCount
         let piece = reply.addresses.piece(from: first, count: count)
         // Each piece holds the lease against its own `now`; the answer names the oldest.
         let caller = Caller(door: .http, exchange: exchange)
@@ -156,6 +176,7 @@ extension CheckJob {
             hashed: hashed?.queries.count == piece.count ? hashed : nil,
             context: context,
             needsTimes: reply.hasTimes,
+            needsProviders: reply.needsProviders,
             scope,
             streamClass,
             tenant,
@@ -164,7 +185,8 @@ extension CheckJob {
             into: &verdicts
         )
         hashed = if case .asks(let kept) = judged { kept } else { nil }
-        guard case .all(let staleness, let queries) = judged else { return true }
+        guard case .all(let staleness, let asked) = judged else { return true }
+        reply.append(asked)
         stalenessNanos =
             first == 0
             ? staleness
@@ -178,7 +200,7 @@ extension CheckJob {
         waitsForCounts = true
         checks.count(
             worker.functions.takeCounted(),
-            of: queries,
+            of: asked.queries,
             tenant,
             message: message,
             isPreview: isPreview,

@@ -19,6 +19,10 @@ enum Limits {
     static let trackedKeyBytes = 400
     /// Links of a batch made in one turn: about 1 ms.
     static let linksPerTurnCount = 128
+    /// Bytes of a usual result with all headers; the most that a response reserves for each.
+    static let resultBytes: Int = 1_536
+    /// Addresses of a piece, however slow the tenant's rule is: each call has a fixed cost.
+    static let smallestPieceCount: Int = 8
     /// Bytes of a function's window that path, query and body do not get: the header, the fields
     /// around them and two header values of 256 bytes.
     static let directOverheadBytes = 1_024

@@ -12,12 +12,13 @@ public struct CipherKey: Sendable {
     /// Bytes that sealing adds.
     public static let tagBytes: Int = 16
 
-    private let key: SymmetricKey
+    /// A plain value, so that threads which use one key share no reference count.
+    private let key: SIMD32<UInt8>
 
     /// Takes a key of 256 bits.
     public init(_ key: SymmetricKey) {
         precondition(key.bitCount == 256)
-        self.key = key
+        self.key = unsafe key.withUnsafeBytes { unsafe $0.loadUnaligned(as: SIMD32<UInt8>.self) }
     }
 
     /// Appends ciphertext and tag.
@@ -40,15 +41,6 @@ public struct CipherKey: Sendable {
         return run(sealing: false, sealed, header, nonce, onto: &plain) ? plain : nil
     }
 
-    /// HMAC-SHA-256 of a message, for a key that is not also used to encrypt.
-    public func authenticationCode(of message: [UInt8]) -> [UInt8] {
-        var code: [UInt8] = Array(repeating: 0, count: 32)
-        unsafe key.withUnsafeBytes { key in
-            unsafe quell_cipher_hmac(key.baseAddress, message, message.count, &code)
-        }
-        return code
-    }
-
     private func run(
         sealing: Bool,
         _ input: Span<UInt8>,
@@ -62,7 +54,7 @@ public struct CipherKey: Sendable {
                 unsafe input.withUnsafeBufferPointer { input in
                     unsafe header.withUnsafeBufferPointer { header in
                         unsafe nonce.withUnsafeBufferPointer { nonce in
-                            isDone = unsafe key.withUnsafeBytes { key in
+                            isDone = unsafe withUnsafeBytes(of: key) { key in
                                 unsafe quell_cipher_run(
                                     sealing,
                                     key.baseAddress,

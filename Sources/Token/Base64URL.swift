@@ -7,27 +7,28 @@
 import Suppression
 
 enum Base64URL {
-    private static let alphabet = Array(
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8
-    )
+    private static let alphabet: StaticString =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 
     static func encode(_ bytes: [UInt8]) -> [UInt8] {
-        var out: [UInt8] = []
-        let table: [UInt8] = alphabet
-        precondition(table.count == 64)
-        out.append(atMost: (bytes.count * 4 + 2) / 3) { out in
+        var text: [UInt8] = []
+        encode(bytes.span, replacing: &text)
+        return text
+    }
+
+    static func encode(_ bytes: Span<UInt8>, replacing text: inout [UInt8]) {
+        text.rewrite(atMost: (bytes.count * 4 + 2) / 3) { out in
             for first in stride(from: 0, to: bytes.count, by: 3) {
                 let count: Int = bytes.count - first
                 var group: Int = Int(bytes[first]) << 16
                 if count > 1 { group |= Int(bytes[first + 1]) << 8 }
                 if count > 2 { group |= Int(bytes[first + 2]) }
-                out.put(byte: table[group >> 18])
-                out.put(byte: table[group >> 12 & 63])
-                if count > 1 { out.put(byte: table[group >> 6 & 63]) }
-                if count > 2 { out.put(byte: table[group & 63]) }
+                out.put(byte: alphabet.byte(at: group >> 18))
+                out.put(byte: alphabet.byte(at: group >> 12 & 63))
+                if count > 1 { out.put(byte: alphabet.byte(at: group >> 6 & 63)) }
+                if count > 2 { out.put(byte: alphabet.byte(at: group & 63)) }
             }
         }
-        return out
     }
 
     /// The bytes, or nil when the text is not what `encode` writes.
@@ -66,7 +67,7 @@ enum Base64URL {
     /// token's random characters are guessed wrong every other time: 0.6 us a token.
     private static let values: [UInt8] = {
         var values = [UInt8](repeating: .max, count: 256)
-        for (value, character) in alphabet.enumerated() { values[Int(character)] = UInt8(value) }
+        for value in 0..<64 { values[Int(alphabet.byte(at: value))] = UInt8(value) }
         return values
     }()
 }

@@ -9,9 +9,7 @@
 // (MailAddress.swift), so the subject may become what a mail program likes. The mailbox has no room
 // for a tag or a reference, so the subject of a link that has one is `u1.TOKEN`.
 
-import Suppression
-
-/// Makes header values for one public URL.
+/// The public URL and mail domain of these headers; `MessageFields` writes them.
 public struct ListUnsubscribe: Sendable {
     /// The whole value of List-Unsubscribe-Post.
     public static let postValue = "List-Unsubscribe=One-Click"
@@ -54,40 +52,8 @@ public struct ListUnsubscribe: Sendable {
     }
 
     /// The link of a token.
-    public func url(of token: [UInt8]) -> String { url(of: token, between: "", and: "") }
-
-    private func url(of token: [UInt8], between start: StaticString, and end: StaticString)
-        -> String
-    {
-        let prefix: String = base
-        var text: [UInt8] = []
-        text.append(atMost: prefix.utf8.count + token.count + "</u/>".utf8.count) { out in
-            out.put(start)
-            out.put(prefix.utf8.span)
-            out.put("/u/")
-            out.put(token.span)
-            out.put(end)
-        }
-        return String(decoding: text, as: UTF8.self)
-    }
-
-    /// The value of List-Unsubscribe for a token.
-    ///
-    /// - Parameter mailbox: its sealed mailbox; left out without a domain.
-    public func value(of token: [UInt8], mailbox: [UInt8] = []) -> String {
-        let link: String = url(of: token, between: "<", and: ">")
-        guard let address = address(mailbox) else { return link }
-        let start: String = "\(link), <mailto:\(address)?subject="
-        guard token.count > LinkToken.characterCount,
-            start.utf8.count + "u1.>".utf8.count + token.count <= Limits.headerCharacters
-        else { return start + "unsubscribe>" }
-        return start + "u1.\(String(decoding: token, as: UTF8.self))>"
-    }
-
-    /// A mailbox at the domain whose mail we read; nil without either.
-    public func address(_ mailbox: [UInt8]) -> String? {
-        guard let mailDomain, !mailbox.isEmpty else { return nil }
-        return "\(String(decoding: mailbox, as: UTF8.self))@\(mailDomain)"
+    public func url(of token: [UInt8]) -> String {
+        "\(base)/u/\(String(decoding: token, as: UTF8.self))"
     }
 
     /// Whether mail can be sent to a name.

@@ -17,7 +17,7 @@
 // two of its message; so a return path names its day and counts for 35, and for nothing once its
 // key is retired.
 
-internal import Crypto
+internal import Cipher
 import Suppression
 
 /// What an address of ours is for.
@@ -47,27 +47,27 @@ public enum SealedMailbox {
     static let tagBytes = 10
     static let plainBytes = 24
     private static let byteCount = 4 + tagBytes + plainBytes
-    private static let alphabet = Array("abcdefghijklmnopqrstuvwxyz234567".utf8)
+    private static let alphabet: StaticString = "abcdefghijklmnopqrstuvwxyz234567"
 
     /// Which key sealed it; nil for what is no such mailbox.
     public static func key(of text: [UInt8]) -> UInt32? {
         read(text).map { $0.bytes[..<4].reduce(0) { $0 << 8 | UInt32($1) } }
     }
 
-    static func write(_ purpose: MailPurpose, _ bytes: [UInt8]) -> [UInt8] {
-        var text = [purpose.rawValue]
-        var pending: UInt32 = 0
-        var bits: UInt32 = 0
-        for byte in bytes {
-            pending = pending << 8 | UInt32(byte)
-            bits += 8
-            while bits >= 5 {
-                bits -= 5
-                text.append(alphabet[Int(pending >> bits & 31)])
+    static func write(_ purpose: MailPurpose, _ bytes: Span<UInt8>, onto text: inout [UInt8]) {
+        text.append(atMost: labelledCount) { out in
+            out.put(byte: purpose.rawValue)
+            var (pending, bits): (Int, Int) = (0, 0)
+            for at in bytes.indices {
+                pending = pending << 8 | Int(bytes[at])
+                bits += 8
+                while bits >= 5 {
+                    bits -= 5
+                    out.put(byte: alphabet.byte(at: pending &>> bits & 31))
+                }
             }
+            if bits > 0 { out.put(byte: alphabet.byte(at: pending << (5 - bits) & 31)) }
         }
-        if bits > 0 { text.append(alphabet[Int(pending << (5 - bits) & 31)]) }
-        return text
     }
 
     static func read(_ text: [UInt8]) -> (purpose: MailPurpose, bytes: [UInt8])? {
@@ -103,79 +103,45 @@ public enum SealedMailbox {
 
 /// The key of one purpose: a tag over everything, and a key stream out of the tag.
 struct MailboxKey: Sendable {
-    private let tagging: SymmetricKey
-    private let hiding: SymmetricKey
+    /// The purpose and the key's ID, which are authenticated and not hidden.
+    static let headerBytes: Int = 5
+
+    private let tagging: HMACKey
+    private let hiding: HMACKey
 
     init(master: [UInt8], context: [UInt8]) {
-        tagging = SealingKey.derive(master, context, "quell-mailbox-1")
-        hiding = SealingKey.derive(master, context, "quell-mailbox-1-stream")
+        tagging = HMACKey(SealingKey.derive(master, context, "quell-mailbox-1"))
+        hiding = HMACKey(SealingKey.derive(master, context, "quell-mailbox-1-stream"))
     }
 
-    func seal(_ plain: [UInt8], header: [UInt8]) -> [UInt8] {
-        let tag = self.tag(plain, header)
-        return tag + masked(plain, tag)
+    /// Writes the tag of a header and its plain text, and then the hidden text.
+    func seal(_ whole: Span<UInt8>, into out: inout ByteWriter) {
+        let code: InlineArray<32, UInt8> = tagging.code(of: whole)
+        let tag: Span<UInt8> = code.span.extracting(first: SealedMailbox.tagBytes)
+        out.put(tag)
+        mask(whole.extracting(droppingFirst: MailboxKey.headerBytes), tag, into: &out)
     }
 
     /// Nil for what this key has not sealed under this header.
     func open(_ sealed: [UInt8], header: [UInt8]) -> [UInt8]? {
-        let tag = Array(sealed.prefix(SealedMailbox.tagBytes))
-        let plain = masked(Array(sealed.dropFirst(SealedMailbox.tagBytes)), tag)
-        return constantTimeEqual(tag, self.tag(plain, header)) ? plain : nil
+        let tag: Span<UInt8> = sealed.span.extracting(first: SealedMailbox.tagBytes)
+        let hidden: Span<UInt8> = sealed.span.extracting(droppingFirst: SealedMailbox.tagBytes)
+        var whole: [UInt8] = header
+        whole.append(atMost: hidden.count) { mask(hidden, tag, into: &$0) }
+        let code: InlineArray<32, UInt8> = tagging.code(of: whole.span)
+        guard constantTimeEqual(tag, code.span.extracting(first: SealedMailbox.tagBytes)) else {
+            return nil
+        }
+        return Array(whole[header.count...])
     }
 
-    private func tag(_ plain: [UInt8], _ header: [UInt8]) -> [UInt8] {
-        let code = HMAC<SHA256>.authenticationCode(for: header + plain, using: tagging)
-        return Array(code.prefix(SealedMailbox.tagBytes))
-    }
-
-    private func masked(_ bytes: [UInt8], _ tag: [UInt8]) -> [UInt8] {
-        zip(bytes, HMAC<SHA256>.authenticationCode(for: tag, using: hiding)).map { $0 ^ $1 }
+    private func mask(_ bytes: Span<UInt8>, _ tag: Span<UInt8>, into out: inout ByteWriter) {
+        let stream: InlineArray<32, UInt8> = hiding.code(of: tag)
+        for at in bytes.indices { out.put(byte: bytes[at] ^ stream[at]) }
     }
 }
 
 extension TokenKeyRing {
-    /// The mailbox for opting out: the same for the same claims and key.
-    public func mintUnsubscribe(_ claims: LinkClaims) throws(TokenError) -> [UInt8] {
-        try mint(.unsubscribe, claims.person, claims.scope.stream, claims.scope.topic.raw)
-    }
-
-    /// The return path of a message that is sent within a few days; the same for a day.
-    public func mintReturnPath(
-        _ claims: LinkClaims,
-        nowMillis: UInt64
-    ) throws(TokenError) -> [UInt8] {
-        let day = UInt32(truncatingIfNeeded: nowMillis / Limits.dayMillis)
-        let label: CountLabel = claims.label
-        guard label != CountLabel() else {
-            return try mint(.returnPath, claims.person, claims.scope.stream, day)
-        }
-        let short = UInt32(UInt64(day) % SealedMailbox.dayCycle)
-        let last: UInt32 = label.tag.raw << 8 | UInt32(label.provider.rawValue) << 5 | short >> 8
-        let more: [UInt8] = [UInt8(truncatingIfNeeded: short)]
-        return try mint(.returnPath, claims.person, claims.scope.stream, last, more)
-    }
-
-    private func mint(
-        _ purpose: MailPurpose,
-        _ person: Person,
-        _ stream: StreamID,
-        _ last: UInt32,
-        _ more: [UInt8] = []
-    ) throws(TokenError) -> [UInt8] {
-        precondition(person.tenant == tenant)
-        let key = try newest()
-        var plain: [UInt8] = []
-        plain.append(bigEndian: person.recipient.high)
-        plain.append(bigEndian: person.recipient.low)
-        plain.append(bigEndian: stream.raw)
-        plain.append(bigEndian: last)
-        plain.append(contentsOf: more)
-        var id: [UInt8] = []
-        id.append(bigEndian: key.id)
-        let sealed = key.mailbox.seal(plain, header: [purpose.rawValue] + id)
-        return SealedMailbox.write(purpose, id + sealed)
-    }
-
     /// Opens a mailbox that any key of this ring has sealed.
     ///
     /// - Throws: `.unknownKey` in a ring without secret, `.forged` for another tenant's or a

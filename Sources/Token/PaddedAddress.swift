@@ -9,11 +9,12 @@ enum PaddedAddress {
     static let blockBytes: Int = 32
     /// Blocks of the longest address.
     static let blocksCount: Int = 8
+    static let mostBytes: Int = blocksCount * blockBytes
 
-    static func append(_ address: [UInt8], to plain: inout [UInt8]) {
-        plain.append(UInt8(address.count))
-        plain += address
-        plain += repeatElement(0, count: padding(after: address.count))
+    static func put(_ address: [UInt8], into out: inout ByteWriter) {
+        out.put(byte: UInt8(address.count))
+        out.put(address.span)
+        for _ in 0..<padding(after: address.count) { out.put(byte: 0) }
     }
 
     static func read(_ plain: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError)

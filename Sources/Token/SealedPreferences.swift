@@ -94,7 +94,11 @@ extension TokenKeyRing {
         plain.append(bigEndian: claims.expiresMillis)
         plain.append(bigEndian: claims.issuer)
         plain.append(field: claims.ref)
-        if !claims.address.isEmpty { PaddedAddress.append(claims.address, to: &plain) }
+        if !claims.address.isEmpty {
+            plain.append(atMost: PaddedAddress.mostBytes) {
+                PaddedAddress.put(claims.address, into: &$0)
+            }
+        }
         if claims.seenRecords.isEmpty { plain += claims.seen.encoded }
         for (key, hash) in claims.seenRecords.sorted(by: { $0.key < $1.key }) {
             plain.append(placeOf: key)

@@ -21,7 +21,7 @@ struct SealingKey: Sendable {
     static let overheadBytes = 28
 
     private let key: CipherKey
-    private let nonces: CipherKey
+    private let nonces: HMACKey
 
     /// Derives both keys of a purpose.
     ///
@@ -31,7 +31,7 @@ struct SealingKey: Sendable {
     ///   - purpose: names the use; no two uses share one.
     init(master: [UInt8], context: [UInt8], purpose: String) {
         key = CipherKey(SealingKey.derive(master, context, purpose))
-        nonces = CipherKey(SealingKey.derive(master, context, "\(purpose)-iv"))
+        nonces = HMACKey(SealingKey.derive(master, context, "\(purpose)-iv"))
     }
 
     static func derive(_ master: [UInt8], _ context: [UInt8], _ purpose: String) -> SymmetricKey {
@@ -56,25 +56,35 @@ struct SealingKey: Sendable {
     ///   - attempt: another number gives another text, the same every time.
     /// - Returns: nonce, ciphertext and tag.
     func seal(_ plain: [UInt8], header: [UInt8], attempt: UInt8 = 0) -> [UInt8] {
-        var message: [UInt8] = []
-        message.append(atMost: 5 + header.count + plain.count) { out in
+        var (scratch, sealed): ([UInt8], [UInt8]) = ([], [])
+        seal(plain.span, header: header.span, attempt: attempt, scratch: &scratch, onto: &sealed)
+        return sealed
+    }
+
+    /// The same onto the end of a buffer; allocates nothing if both buffers have room.
+    func seal(
+        _ plain: Span<UInt8>,
+        header: Span<UInt8>,
+        attempt: UInt8,
+        scratch: inout [UInt8],
+        onto sealed: inout [UInt8]
+    ) {
+        scratch.rewrite(atMost: 5 + header.count + plain.count) { out in
             out.put(bigEndian: UInt32(header.count))
-            out.put(header.span)
-            out.put(plain.span)
+            out.put(header)
+            out.put(plain)
             if attempt > 0 { out.put(byte: attempt) }
         }
-        var nonce: [UInt8] = nonces.authenticationCode(of: message)
-        nonce.removeLast(nonce.count - SealingKey.nonceBytes)
-        return seal(plain, header: header, nonce: nonce)
+        let code: InlineArray<32, UInt8> = nonces.code(of: scratch.span)
+        let nonce: Span<UInt8> = code.span.extracting(first: SealingKey.nonceBytes)
+        sealed.append(atMost: SealingKey.nonceBytes) { $0.put(nonce) }
+        key.seal(plain, header: header, nonce: nonce, onto: &sealed)
     }
 
     /// Seals under a fresh random nonce: the same secret twice gives two texts.
     func sealRandomly(_ plain: [UInt8], header: [UInt8]) -> [UInt8] {
-        seal(plain, header: header, nonce: randomBytes(SealingKey.nonceBytes))
-    }
-
-    private func seal(_ plain: [UInt8], header: [UInt8], nonce: [UInt8]) -> [UInt8] {
-        var sealed = nonce
+        let nonce: [UInt8] = randomBytes(SealingKey.nonceBytes)
+        var sealed: [UInt8] = nonce
         key.seal(plain.span, header: header.span, nonce: nonce.span, onto: &sealed)
         return sealed
     }

@@ -116,10 +116,8 @@ public struct TokenKeyRing: Sendable {
     }
 
     /// The key that seals.
-    func newest() throws(TokenError) -> TokenKey { keys[try newestIndex()] }
-
-    private func newestIndex() throws(TokenError) -> Int {
-        for at in keys.indices.reversed() where !keys[at].isRetired { return at }
+    func newest() throws(TokenError) -> TokenKey {
+        for at in keys.indices.reversed() where !keys[at].isRetired { return keys[at] }
         throw .unknownKey
     }
 
@@ -159,53 +157,13 @@ public struct TokenKeyRing: Sendable {
         throw fault
     }
 
-    /// Makes a link token, the same for the same claims and key.
-    ///
-    /// It has 88 characters, or 176 with a reference, and 4 more with a tag. An address adds
-    /// 43 to 342.
-    ///
-    /// It ends in a letter or digit: a `-` or `_` at the end of a link is often taken for the
-    /// text's, and one in 32 would end so. Sealing is deterministic, so the attempts are, too.
+    /// Makes one link token; `LinkSealer` makes many.
     ///
     /// - Throws: `.unknownKey` when the ring is empty.
     public func mint(_ claims: LinkClaims) throws(TokenError) -> [UInt8] {
-        precondition(claims.person.tenant == tenant)
-        let newest: Int = try newestIndex()
-        var version = claims.ref.isEmpty ? LinkToken.version : LinkToken.longVersion
-        let tag: TagHash = claims.label.tag
-        if tag != .untagged { version += LinkToken.tagVersions }
-        if !claims.address.isEmpty { version += LinkToken.addressVersions }
-        var header: [UInt8] = []
-        header.append(atMost: LinkToken.headerBytes) { out in
-            out.put(byte: version)
-            out.put(bigEndian: tenant.raw)
-            out.put(bigEndian: keys[newest].id)
-        }
-        var plain: [UInt8] = []
-        plain.append(atMost: LinkToken.byteCount + LinkToken.refPartBytes) { out in
-            out.put(bigEndian: claims.scope.stream.raw)
-            out.put(bigEndian: claims.scope.topic.raw)
-            out.put(bigEndian: claims.person.recipient.high)
-            out.put(bigEndian: claims.person.recipient.low)
-            out.put(byte: claims.flags | claims.label.provider.rawValue)
-        }
-        if !claims.ref.isEmpty {
-            plain.append(UInt8(claims.ref.count))
-            plain.append(contentsOf: claims.ref)
-            let rest = LinkToken.refPartBytes - 1 - claims.ref.count
-            plain.append(contentsOf: repeatElement(0, count: rest))
-        }
-        if !claims.address.isEmpty { PaddedAddress.append(claims.address, to: &plain) }
-        if tag != .untagged {
-            plain.append(UInt8(tag.raw >> 16))
-            plain.append(bigEndian: UInt16(truncatingIfNeeded: tag.raw))
-        }
+        var sealer: LinkSealer = try LinkSealer(self)
         var token: [UInt8] = []
-        for attempt in UInt8.min...UInt8.max {
-            let sealed = keys[newest].link.seal(plain, header: header, attempt: attempt)
-            token = Base64URL.encode(header + sealed)
-            if token.last != 0x2d, token.last != 0x5f { break }
-        }
+        sealer.token(for: claims, replacing: &token)
         return token
     }
 

@@ -41,7 +41,9 @@ import Testing
         for count in 0...500 {
             let message = bytes(count, &random)
             let expected = Array(HMAC<SHA256>.authenticationCode(for: message, using: secret))
-            #expect(CipherKey(secret).authenticationCode(of: message) == expected, "\(count)")
+            let code = HMACKey(secret).code(of: message.span)
+            let found = code.indices.map { code[$0] }
+            #expect(found == expected, "\(count)")
         }
     }
 

@@ -13,6 +13,8 @@ final class Sets: RESPService {
     var isRevoked = false
     var wordsThisTurn = 0
     var mostWords = 0
+    /// Each batch takes a whole time slice.
+    var isSlow = false
 
     func authenticate(user: Span<UInt8>, key: Span<UInt8>) -> UInt64? {
         key.count == 3 && key[0] == 0x6B ? UInt64(user.count) : nil
@@ -33,12 +35,17 @@ final class Sets: RESPService {
     }
 
     func serve(
-        batch: borrowing RESPBatch, bytes: Span<UInt8>, exchange: Exchange,
-        session: inout RESPSession, into replies: inout RESPReplies
+        batch: borrowing RESPBatch,
+        bytes: Span<UInt8>,
+        exchange: Exchange,
+        session: inout RESPSession,
+        into replies: inout RESPReplies
     ) -> Disposition {
         batches.append(batch.commands.count)
         for command in batch.commands { wordsThisTurn += command.words.count }
         mostWords = max(mostWords, wordsThisTurn)
+        let slice = TimeSlice(RunningClock())
+        while isSlow, !slice.isOver {}
         if isRevoked {
             session.principal = nil
             for _ in batch.commands { replies.error("NOAUTH revoked") }
@@ -117,7 +124,11 @@ final class RESPRig: Turn {
         let client = Client(request)
         client.reads = reads
         let stream = try Stream.connect(
-            on: loop, host: "127.0.0.1", port: server.ports[0], owner: client)
+            on: loop,
+            host: "127.0.0.1",
+            port: server.ports[0],
+            owner: client
+        )
         stream.writeCap = 32 << 20
         clients.append(stream)
         return client
@@ -184,11 +195,13 @@ let quit = array("QUIT")
         let got = try rig.answer(
             auth + array("GET", "s") + array("GET", "a") + "PING\r\n" + array("MGET", "s", "a")
                 + array("SMISMEMBER", "m:n", "s", "a") + array("GET") + array("SREM", "m:n", "a")
-                + array("EXISTS", "a", "b", "c") + quit)
+                + array("EXISTS", "a", "b", "c") + quit
+        )
         #expect(
             got == "+OK\r\n$-1\r\n$1\r\n1\r\n+PONG\r\n*2\r\n$-1\r\n$1\r\n1\r\n*2\r\n:1\r\n:0\r\n"
                 + "-REFUSED wrong number of arguments for 'get' command\r\n"
-                + "-NOPERM\r\n:2\r\n+OK\r\n")
+                + "-NOPERM\r\n:2\r\n+OK\r\n"
+        )
         #expect(rig.sets.batches == [2, 2, 1, 1])
         rig.close()
     }
@@ -239,7 +252,8 @@ let quit = array("QUIT")
         let rig = try RESPRig()
         rig.sets.isRevoked = true
         let got = try rig.answer(
-            auth + array("GET", "a") + array("SADD", "m:n", "a") + "PING\r\n" + quit)
+            auth + array("GET", "a") + array("SADD", "m:n", "a") + "PING\r\n" + quit
+        )
         let refused = "-NOAUTH Authentication required.\r\n"
         #expect(got == "+OK\r\n-NOAUTH revoked\r\n\(refused)\(refused)+OK\r\n")
         let client = try rig.client(auth)
@@ -273,7 +287,7 @@ let quit = array("QUIT")
         rig.close()
     }
 
-    @Test("the greedy share a turn's bound, and who came with one check waits for no more than it")
+    @Test("a turn ends with the batch that uses up its time slice")
     func serverTurn() throws {
         let rig = try RESPRig()
         let many = "*3001\r\n$4\r\nMGET\r\n" + String(repeating: "$1\r\na\r\n", count: 3_000)
@@ -287,10 +301,10 @@ let quit = array("QUIT")
             stream.write(bytes.span)
         }
         rig.until { rig.server.traffic.receivedBytes == before + 20 * many.utf8.count }
-        rig.isHeld = false
+        (rig.isHeld, rig.sets.isSlow) = (false, true)
         rig.until { greedy.allSatisfy { $0.got.utf8.count == 5 + 7 + 3_000 * 7 } }
         #expect(rig.sets.batches.count == 20)
-        #expect(rig.sets.mostWords >= 16_384 && rig.sets.mostWords < 16_384 + 3_001)
+        #expect(rig.sets.mostWords == 3_000)
         rig.close()
     }
 

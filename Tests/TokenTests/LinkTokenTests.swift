@@ -197,27 +197,35 @@ let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
         let token = try ring(try key(1)).mint(claims)
         let text = String(decoding: token, as: UTF8.self)
         let plain = try ListUnsubscribe(publicURL: "https://u.example")
-        #expect(plain.value(of: token) == "<https://u.example/u/\(text)>")
+        #expect(try headers(claims, at: plain)[0] == "<https://u.example/u/\(text)>")
         #expect(plain.url(of: token) == "https://u.example/u/\(text)")
         #expect(ListUnsubscribe.postValue == "List-Unsubscribe=One-Click")
         let both = try ListUnsubscribe(publicURL: "https://u.example/x/", mailDomain: "m.example")
-        let value = both.value(of: token, mailbox: Array("stop".utf8))
+        let box = String(decoding: try ring(try key(1)).mintUnsubscribe(claims), as: UTF8.self)
         #expect(
-            value == "<https://u.example/x/u/\(text)>, <mailto:stop@m.example?subject=unsubscribe>"
+            try headers(claims, at: both)[0]
+                == "<https://u.example/x/u/\(text)>, <mailto:\(box)@m.example?subject=unsubscribe>"
         )
-        #expect(both.value(of: token) == "<https://u.example/x/u/\(text)>")
-        #expect(plain.value(of: token, mailbox: [0x61]) == plain.value(of: token))
+    }
+
+    private func headers(_ claims: LinkClaims, at place: ListUnsubscribe) throws -> [String] {
+        var fields = try MessageFields(ring(try key(1)), at: place, list: ["demo"], nowMillis: 0)
+        fields.make(for: claims)
+        var values: [String] = []
+        fields.eachHeader { values.append(String(decoding: $1, as: UTF8.self)) }
+        return values
     }
 
     @Test("the longest accepted settings keep the value within 870 characters")
     func budget() throws {
-        let token = try ring(try key(1)).mint(claims)
         let host = "https://" + String(repeating: "h", count: 292)
         let label = String(repeating: "h", count: 62) + "."
         let domain = String(repeating: label, count: 4) + "h"
         let longest = try ListUnsubscribe(publicURL: host, mailDomain: domain)
-        let mailbox = try ring(try key(1)).mintUnsubscribe(claims)
-        #expect(longest.value(of: token, mailbox: mailbox).utf8.count <= 870)
+        var withAddress = claims
+        withAddress.address = Array(repeating: 0x61, count: 200)
+        #expect(try headers(claims, at: longest)[0].utf8.count <= 870)
+        #expect(try headers(withAddress, at: longest) == headers(claims, at: longest))
         #expect(throws: TokenError.tooLong) { try ListUnsubscribe(publicURL: host + "h") }
         #expect(throws: TokenError.badURL) {
             try ListUnsubscribe(publicURL: host, mailDomain: domain + "h")

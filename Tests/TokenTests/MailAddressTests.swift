@@ -9,6 +9,20 @@ import Testing
 private let now: UInt64 = 1_800_000_000_000
 private let day: UInt64 = 86_400_000
 
+extension TokenKeyRing {
+    func mintUnsubscribe(_ claims: LinkClaims) throws -> [UInt8] {
+        var (sealer, text) = (try LinkSealer(self), [UInt8]())
+        sealer.mailbox(for: claims, onto: &text)
+        return text
+    }
+
+    func mintReturnPath(_ claims: LinkClaims, nowMillis: UInt64) throws -> [UInt8] {
+        var (sealer, text) = (try LinkSealer(self), [UInt8]())
+        sealer.returnPath(for: claims, nowMillis: nowMillis, onto: &text)
+        return text
+    }
+}
+
 @Suite struct MailAddressTests {
     @Test("opens to what was sealed, whatever case a server writes it in")
     func roundTrip() throws {

@@ -1,7 +1,7 @@
 // One HTTP connection: one request at a time, in order, however many have come.
 //
-// A read only parses. Serving happens in the turn, so that a thousand connections are answered
-// against one state and one `now`; bytes behind the request being served wait in the input, and
+// A read only parses. Serving happens in the turn, so that many connections are answered against
+// one state; bytes behind the request being served wait in the input, and
 // when they are too many, with the kernel. Bodies and answers in pieces have their own files,
 // HTTPBodyStream and HTTPAnswerStream.
 
@@ -34,6 +34,8 @@ final class HTTPConnection: Connection {
     private var forwarded: PeerKey?
     /// Who sends the body that is collected, as the service has said.
     private var payer: UInt64?
+    /// Who sends the body that is streamed.
+    private var bodyOwner: UInt64 = 0
 
     init(_ server: HTTPServer, _ place: Place, _ stream: Stream) {
         self.server = server
@@ -42,17 +44,25 @@ final class HTTPConnection: Connection {
         super.init(server, place, stream, answerBytes: Limits.answerBytes)
     }
 
-    /// There is no bound over all connections: each has its own of requests and of bytes.
-    override func serveReady() -> Int {
+    override var owner: UInt64 {
+        guard phase == .ready else { return body == .none ? 0 : bodyOwner }
+        let bytes = input  // shared, not copied
+        return server.service.owner(head: framing.head, bytes: bytes.span)
+    }
+
+    override var isBatch: Bool { body != .none || super.isBatch }
+
+    override func serveReady(in slice: TimeSlice) {
         if body != .none { offerBody() }
         if sending != .none { tellDrained() }
         var budget = Limits.requestsPerTurn
         while phase == .ready, !stream.isClosing {
             // A reader that does not read is served no further; `streamDrained` lists it again.
-            if stream.queuedBytes > Limits.writeQueueBytes { return 0 }
-            if budget == 0 || output.count > Limits.writeQueueBytes {
+            if stream.queuedBytes > Limits.writeQueueBytes { return }
+            let isLate: Bool = budget < Limits.requestsPerTurn && slice.isOver
+            if budget == 0 || isLate || output.count > Limits.writeQueueBytes {
                 list()
-                return 0
+                return
             }
             budget -= 1
             phase = .serving
@@ -61,7 +71,6 @@ final class HTTPConnection: Connection {
             if framing.isAtBody { serveHead() } else { serveOne() }
         }
         settle()
-        return 0
     }
 
     /// Answers the request that waits.
@@ -256,7 +265,10 @@ final class HTTPConnection: Connection {
     private func serveHead() {
         // Asked again: since the head came, this turn may have brought the key that it names.
         switch plan() {
-        case .streamed: beginBody()
+        case .streamed:
+            let bytes = input  // shared, not copied
+            bodyOwner = server.service.owner(head: framing.head, bytes: bytes.span)
+            beginBody()
         case .unread: serveOne()
         case .whole(let limit, let payer):
             phase = .reading

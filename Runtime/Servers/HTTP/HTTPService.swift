@@ -40,6 +40,9 @@ public protocol HTTPService: AnyObject {
     /// - Parameter bytes: where `head`'s offsets point; valid during the call only.
     func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan
 
+    /// A number for the tenant that sends a request, or 0; under load, the numbers take turns.
+    func owner(head: borrowing RequestHead, bytes: Span<UInt8>) -> UInt64
+
     /// Answers a whole request, or promises to.
     ///
     /// - Parameters:
@@ -119,6 +122,9 @@ extension HTTPService {
 
     /// Nothing to do.
     public func drained(_ exchange: Exchange) {}
+
+    /// The service has no tenants.
+    public func owner(head: borrowing RequestHead, bytes: Span<UInt8>) -> UInt64 { 0 }
 
     /// The service has no named routes.
     public func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String { "-" }

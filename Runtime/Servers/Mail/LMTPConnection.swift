@@ -29,9 +29,9 @@ final class LMTPConnection: Connection {
 
     private func say(_ reply: LMTPReply) { reply.write(into: &output) }
 
-    override func serveReady() -> Int {
+    override func serveReady(in slice: TimeSlice) {
         guard phase == .ready, !stream.isClosing, stream.queuedBytes <= Limits.writeQueueBytes
-        else { return 0 }
+        else { return }
         output = takeOutput()
         // Moved out and back: a span must not depend on this object.
         var bytes: [UInt8] = []
@@ -58,7 +58,6 @@ final class LMTPConnection: Connection {
         swap(&bytes, &input)
         if !output.isEmpty { markDirty() }
         settle()
-        return 0
     }
 
     private func obey(_ command: LMTPCommand) {

@@ -18,9 +18,9 @@ final class MailConnection: Connection {
         super.init(server, place, stream, answerBytes: Limits.writeQueueBytes)
     }
 
-    override func serveReady() -> Int {
+    override func serveReady(in slice: TimeSlice) {
         guard phase == .ready, !stream.isClosing, stream.queuedBytes <= Limits.writeQueueBytes
-        else { return 0 }
+        else { return }
         var at = 0
         var left = Limits.requestsPerTurn
         var answers = takeOutput()
@@ -60,7 +60,6 @@ final class MailConnection: Connection {
         output = answers
         if !output.isEmpty { markDirty() }
         settle()
-        return 0
     }
 
     /// Answers the question that waits.

@@ -28,9 +28,9 @@ final class MilterConnection: Connection {
         super.init(server, place, stream, answerBytes: MilterSession.responseBytes)
     }
 
-    override func serveReady() -> Int {
+    override func serveReady(in slice: TimeSlice) {
         guard phase == .ready, !stream.isClosing, stream.queuedBytes <= Limits.writeQueueBytes
-        else { return 0 }
+        else { return }
         output = takeOutput()
         var at: Int = 0
         var step: MilterSession.Step = .next
@@ -50,7 +50,6 @@ final class MilterConnection: Connection {
         case .message(let message): examine(message)
         }
         settle()
-        return 0
     }
 
     private func examine(_ message: MilterMessage) {
@@ -142,7 +141,7 @@ final class MilterConnection: Connection {
     ///
     /// A message that does not fit is read to its end without being kept, and then deferred.
     private func countMemory() {
-        let own: Int = (waiting?.sizeBytes ?? 0) + input.count + output.count + stream.queuedBytes
+        let own: Int = (waiting?.sizeBytes ?? 0) + input.count + unsentBytes
         guard !keeps(own + session.keptBytes, of: nil) else { return }
         isCrowded = session.isInMessage
         session.abandon(Self.crowded)

@@ -47,11 +47,13 @@ final class RESPConnection: Connection {
         super.init(server, place, stream, answerBytes: Limits.repliesBytes)
     }
 
-    /// Parses and serves, up to the bound of a turn, whose cost is its words.
-    override func serveReady() -> Int {
+    override var owner: UInt64 { session.principal ?? 0 }
+
+    /// Parses and serves, up to the bound of a turn.
+    override func serveReady(in slice: TimeSlice) {
         // A reader that does not read is served no further; `streamDrained` lists it again.
         let room = isStranger ? Limits.unfinishedFreeBytes : Limits.writeQueueBytes
-        guard phase == .ready, !stream.isClosing, stream.queuedBytes <= room else { return 0 }
+        guard phase == .ready, !stream.isClosing, stream.queuedBytes <= room else { return }
         isInTurn = true
         // Moved out and back, not copied: the service's span must not depend on this object.
         var batch = RESPBatch()
@@ -69,9 +71,7 @@ final class RESPConnection: Connection {
         isInTurn = false
         sendPushes()
         settle()
-        let words = batch.words.count
         swap(&batch, &server.batch)
-        return words
     }
 
     /// Answers the run that waits.

@@ -63,9 +63,12 @@ final class TLSSession: Sendable {
     }
 
     /// Encrypts and sends bytes; closes the stream if that fails.
-    func write(_ plain: [UInt8], to stream: Stream) {
+    func write(_ plain: Span<UInt8>, to stream: Stream) {
         guard !plain.isEmpty else { return }
-        guard unsafe quell_session_encrypt(raw, plain, plain.count) else { return stream.close() }
+        let isEncrypted: Bool = unsafe plain.withUnsafeBufferPointer {
+            unsafe quell_session_encrypt(raw, $0.baseAddress, $0.count)
+        }
+        guard isEncrypted else { return stream.close() }
         flush(to: stream)
     }
 

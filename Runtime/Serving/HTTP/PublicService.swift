@@ -96,6 +96,11 @@ final class PublicService: HTTPService {
         }
     }
 
+    func owner(head: borrowing RequestHead, bytes: Span<UInt8>) -> UInt64 {
+        guard let text = head.bearer(in: bytes) else { return 0 }
+        return (try? find(text))?.tenant.id.raw ?? 0
+    }
+
     private enum BodyReader {
         /// What the routes say no to whatever the body holds, they say without it.
         case nobody
@@ -435,8 +440,9 @@ final class PublicService: HTTPService {
             guard !permits(asker.key.asleep) else {
                 throw Refused(
                     .forbidden,
-                    "This cluster was restored from a backup. Until an admin runs `quell recover "
-                        + "accept`, this API key may only check, suppress and create links."
+                    "This cluster was restored from a backup, or is held. Until an admin runs "
+                        + "`quell recover accept`, this API key may only check, suppress and "
+                        + "create links. To import first, create a new key with `quell key add`."
                 )
             }
             throw Refused(

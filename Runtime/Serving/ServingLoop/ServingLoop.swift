@@ -43,6 +43,7 @@ final class ServingLoop: Turn {
     private var cacheTimer: EventLoop.Timer?
     private var messages: [LoopMessage] = []
     private var isDraining = false
+    private var jobsWentLast: Bool = false
     private var lastTurnNanos: UInt64 = 0
 
     init(index: Int, config: Config, loop: Loop, door: LoopDoor, _ start: ServingStart) throws {
@@ -179,7 +180,7 @@ final class ServingLoop: Turn {
         }
     }
 
-    /// Drains the mailbox, serves what is parsed, flushes each connection once; then there is time
+    /// Drains the mailbox, serves small requests and then a slice of long work; then there is time
     /// for shadows.
     func turn(loop: Loop) {
         guard !servers.isEmpty else { return }
@@ -190,21 +191,41 @@ final class ServingLoop: Turn {
         http.checks.goOnChecking()
         http.checks.answerCounted()
         http.imports.shareImports()
-        for server in servers { server.serveReady() }
-        if http.jobs.step() { loop.again() }
-        if relayed.jobs.step() { loop.again() }
+        for server in servers { server.serveArrivals() }
+        doLongWork()
         if http.feed.tellFollowers() { loop.again() }
         if http.imports.settleRepeats() { loop.again() }
         http.imports.goOnImporting(retries: false)
+        send()
+        worker.view.endTurn()
+        worker.functions.compare()
+        publishCounters()
+        if isDraining, servers.allSatisfy(\.isDrained) { finish() }
+    }
+
+    /// Gives one time slice to the backlogs or to the jobs, which alternate while both have work.
+    private func doLongWork() {
+        let hasBacklog: Bool = servers.contains(where: \.hasBacklog)
+        let hasJobs: Bool = http.jobs.hasWork || relayed.jobs.hasWork
+        guard hasBacklog || hasJobs else { return }
+        send()  // what is finished does not wait for the slice
+        jobsWentLast = hasJobs && !(hasBacklog && jobsWentLast)
+        if jobsWentLast {
+            http.jobs.step()
+            relayed.jobs.step()
+        } else {
+            for server in servers { server.serveBacklog() }
+        }
+        if http.jobs.hasWork || relayed.jobs.hasWork { loop.again() }
+    }
+
+    /// Passes on the writes and questions for other threads, and the finished responses.
+    private func send() {
         if worker.cache?.endTurn() == true { loop.again() }
         http.writes.flush()
         http.checks.askCounts()
         resp.broadcastChanges()
         for server in servers { server.flush() }
-        worker.view.endTurn()
-        worker.functions.compare()
-        publishCounters()
-        if isDraining, servers.allSatisfy(\.isDrained) { finish() }
     }
 
     private func take(_ message: LoopMessage) {

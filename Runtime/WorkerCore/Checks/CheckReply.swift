@@ -31,6 +31,11 @@ struct CheckReply {
     /// The beginning of a prepared response, with the results that are written so far.
     private var body: [UInt8] = []
     private var writtenCount: Int = 0
+    /// What the checks have found out about each address, as far as the response needs it.
+    private var providers: [MailProvider] = []
+    private var queries: [Query?] = []
+    /// The tenant's settings for the last of the queries, and the first query made under them.
+    private var hashedWith: (tenant: KnownTenant, first: Int)?
 
     init(
         _ addresses: AddressList,
@@ -47,7 +52,18 @@ struct CheckReply {
     /// Whether the response says since when a recipient is suppressed.
     var hasTimes: Bool { if case .compact = form { false } else { true } }
 
-    /// How many addresses one turn handles.
+    /// Whether links or counts need the mailbox provider of each address.
+    var needsProviders: Bool { if case .prepared = form { true } else { tagged != nil } }
+
+    /// Keeps what the check of the next addresses has read, so that none is read again.
+    mutating func append(_ hashed: HashedAddresses) {
+        providers += hashed.providers
+        guard case .prepared = form else { return }
+        if hashedWith?.tenant !== hashed.tenant { hashedWith = (hashed.tenant, queries.count) }
+        queries += hashed.queries
+    }
+
+    /// The most addresses that one piece handles.
     var pieceCount: Int {
         if case .prepared = form { return Limits.linksPerTurnCount }
         return NodeShared.Limits.checksPerTurnCount
@@ -71,27 +87,34 @@ struct CheckReply {
         guard let tenant = worker.catalog.tenant(id), !tenant.isDeleted else {
             throw Refused(.unauthorized, "The tenant was deleted.")
         }
-        let maker = LinkMaker(worker, tenant, place.scope, tag: tagged?.tag ?? .untagged)
-        let count: Int = min(verdicts.count - writtenCount, limit)
-        let piece = addresses.piece(from: writtenCount, count: count)
-        try piece.each { at, address throws(Refused) in
+        let first: Int = writtenCount
+        let piece = addresses.piece(from: first, count: min(verdicts.count - first, limit))
+        // A node without the tenant's link keys can still return denials.
+        let hasAllows: Bool = verdicts[piece.ranges.indices].contains { $0.0.decision == .allow }
+        let tag: TagHash = tagged?.tag ?? .untagged
+        var maker: LinkMaker? =
+            hasAllows ? try LinkMaker(worker, tenant, place.scope, tag: tag) : nil
+        let firstCurrent: Int = hashedWith.flatMap { $0.tenant === tenant ? $0.first : nil } ?? .max
+        let causes: RuleCauses = worker.functions.causes
+        piece.each { at, address in
             let (verdict, isValid) = verdicts[at]
-            let query: Query? = worker.query(address, tenant, at: place)
-            var link: UnsubscribeLink?
-            if verdict.decision == .allow, let query {
-                let ref: [UInt8] = refs?[at] ?? []
-                link = try maker.link(forLastAddress: address, of: query.person, ref: ref)
-            }
+            let query: Query? =
+                at >= firstCurrent ? queries[at] : worker.query(address, tenant, at: place)
+            let (provider, ref): (MailProvider, [UInt8]) = (providers[at], refs?[at] ?? [])
             if at == 0 { body += #"{"results":["#.utf8 } else { body.append(UInt8(ascii: ",")) }
             body.appendJSON { json in
                 json.beginObject()
-                json.members(of: verdict, address, isValid: isValid, worker.functions.causes)
+                json.members(of: verdict, address, isValid: isValid, causes)
                 json.hashes(of: query)
-                if let link { json.members(of: link) }
+                if verdict.decision == .allow, let query {
+                    maker?.make(for: address, of: query.person, at: provider, ref: ref)
+                    maker?.writeMembers(into: &json)
+                }
                 json.endObject()
             }
         }
-        writtenCount += count
+        writtenCount += piece.count
+        body.reserve(after: writtenCount, of: addresses.count)
     }
 
     /// Writes the whole response, and counts its allows under the tag.
@@ -102,7 +125,7 @@ struct CheckReply {
         into answer: inout HTTPAnswer
     ) {
         do { try addResults(verdicts, on: worker) } catch { return answer.refuse(error) }
-        worker.countAllows(addresses, verdicts, of: tagged)
+        worker.countAllows(providers, verdicts, of: tagged)
         let node: String = worker.config.name
         let causes: RuleCauses = worker.functions.causes
         switch form {

@@ -103,6 +103,7 @@ extension CheckService {
             readings: question.readings,
             context: question.context,
             needsTimes: reply.hasTimes,
+            needsProviders: reply.needsProviders,
             scope,
             streamClass,
             tenant,
@@ -110,15 +111,16 @@ extension CheckService {
             caller,
             into: &verdicts
         )
-        guard case .all(let staleness, let queries) = judged else {
+        guard case .all(let staleness, let hashed) = judged else {
             let job = CheckJob(exchange, question, reply, key, place, checks: self)
             cache?.wait(WaitingCheck(job, caller))
             return .later
         }
+        reply.append(hashed)
         if !functions.counted.isEmpty {
             count(
                 functions.takeCounted(),
-                of: queries,
+                of: hashed.queries,
                 tenant,
                 message: question.message,
                 isPreview: question.isPreview,

@@ -73,14 +73,11 @@ package final class CheckService {
         return verdict
     }
 
-    /// The queries of some addresses, which stay valid while the tenant's settings are the same.
-    package typealias HashedAddresses = (queries: [Query?], tenant: KnownTenant)
-
     /// What came of judging some addresses.
     package enum Judged {
         /// All have their verdicts; how stale the proof was, in nanoseconds, nil without one, and
         /// what was asked.
-        case all(stalenessNanos: UInt64?, [Query?])
+        case all(stalenessNanos: UInt64?, HashedAddresses)
         /// None has: a cache node asks for some of them, and they must be judged again then.
         case asks(HashedAddresses)
     }
@@ -92,9 +89,10 @@ package final class CheckService {
     package func judge(
         _ addresses: AddressList,
         readings: [OtherReading] = [],
-        hashed: HashedAddresses? = nil,
+        hashed kept: HashedAddresses? = nil,
         context: SenderContext = SenderContext(),
         needsTimes: Bool = true,
+        needsProviders: Bool = false,
         _ scope: Scope,
         _ streamClass: StreamClass,
         _ tenant: KnownTenant,
@@ -106,24 +104,26 @@ package final class CheckService {
         let asked = worker.now()
         let first = verdicts.count
         let place: KnownTenant.Place = (scope, streamClass)
-        let queries: [Query?]
+        let hashed: HashedAddresses
         let rules: TenantFunctions? = functions.beginCheck(tenant.id)
         let seesAddresses: Bool = rules?.seesAddresses ?? false
-        if let hashed, hashed.tenant === tenant, !seesAddresses {
-            queries = hashed.queries
+        if let kept, kept.tenant === tenant, !seesAddresses {
+            hashed = kept
             seen.truncate(to: 0)
         } else {
-            queries = hasher.queries(
-                about: addresses,
+            hashed = hasher.hash(
+                addresses,
                 of: tenant,
                 at: place,
+                needsProviders: needsProviders,
                 keepsAddresses: seesAddresses,
                 in: &seen
             )
         }
+        let queries: [Query?] = hashed.queries
         if let cache {
             guard let found = cache.begin(caller, judging: queries, wantsReasons: true, now: asked)
-            else { return .asks((queries, tenant)) }
+            else { return .asks(hashed) }
             for at in queries.indices { verdicts.append((found[at], queries[at] != nil)) }
         } else {
             worker.view.appendVerdicts(
@@ -143,7 +143,7 @@ package final class CheckService {
         }
         if let cache, cache.asks(for: caller) {
             verdicts.removeSubrange(first...)
-            return .asks((queries, tenant))
+            return .asks(hashed)
         }
         if let rules {
             var decisions: [Decision] = verdicts[first...].map(\.0.decision)
@@ -156,8 +156,8 @@ package final class CheckService {
         let spent = Clock.bootNanoseconds() - asked.bootNanos
         let count = UInt64(max(addresses.count, 1))
         worker.metrics.checkAnswer.record(nanoseconds: spent / count, times: count)
-        if let cache { return .all(stalenessNanos: cache.stalenessNanos(now: asked), queries) }
-        return .all(stalenessNanos: worker.view.stalenessNanos(now: asked), queries)
+        if let cache { return .all(stalenessNanos: cache.stalenessNanos(now: asked), hashed) }
+        return .all(stalenessNanos: worker.view.stalenessNanos(now: asked), hashed)
     }
 
     /// Decides a run of RESP checks by the records; false if a cache node must wait for some.

@@ -7,6 +7,7 @@
 // further name, one in capitals or twice, a malformed address, an unknown topic) is left untouched
 // to CheckRoute.swift. Both ask the same view and the same functions, and answer the same bytes.
 
+import Address
 import Cluster
 import EventLoop
 import FunctionKit
@@ -310,7 +311,11 @@ extension CheckService {
         )
         worker.metrics.checkAnswer.record(nanoseconds: Clock.bootNanoseconds() - asked.bootNanos)
         guard worker.functions.counted.isEmpty else {
-            let reply = CheckReply([copy(address)], tagged: tagged)
+            var reply = CheckReply([copy(address)], tagged: tagged)
+            let provider: MailProvider = worker.scratch.provider
+            reply.append(
+                HashedAddresses(queries: [query], providers: [provider], tenant: asker.tenant)
+            )
             let later = CountedChecks.Answer.http(exchange, reply, [(verdict, true)])
             count(
                 worker.functions.takeCounted(),

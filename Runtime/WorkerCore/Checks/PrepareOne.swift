@@ -3,17 +3,19 @@
 // The result is the one that POST /v1/prepare gives. It comes at once, unless the check waits for a
 // frequency cap or, on a cache node, for the upstream node.
 
+import Address
 import NodeAPI
 import NodeCatalog
 import NodeShared
 import Suppression
+import Token
 
 /// The decision about one message, and what the message carries if it may be sent.
 struct PreparedMessage {
     let verdict: Verdict
     let isValid: Bool
     /// Present exactly if the decision is `allow`.
-    let link: UnsubscribeLink?
+    let link: MessageFields?
 }
 
 extension CheckService {
@@ -103,12 +105,18 @@ final class SinglePreparation: Waiting {
             caller,
             into: &verdicts
         )
-        guard case .all(_, let queries) = judged else { return false }
+        guard case .all(_, let hashed) = judged else { return false }
         let allows: [CountedAllow] = checks.functions.takeCounted()
         if allows.isEmpty {
             finish(verdicts, checks)
         } else {
-            checks.count(allows, of: queries, tenant, message: message, .single(self, verdicts))
+            checks.count(
+                allows,
+                of: hashed.queries,
+                tenant,
+                message: message,
+                .single(self, verdicts)
+            )
         }
         return true
     }
@@ -117,19 +125,21 @@ final class SinglePreparation: Waiting {
     func finish(_ judged: [(Verdict, isValid: Bool)], _ checks: CheckService) {
         let worker: WorkerContext = checks.worker
         var verdicts: [(Verdict, isValid: Bool)] = judged
-        var link: UnsubscribeLink?
+        var link: MessageFields?
         if verdicts[0].0.decision == .allow {
-            if let tenant = worker.catalog.tenant(tenantID), !tenant.isDeleted {
-                let maker = LinkMaker(worker, tenant, place.scope, tag: tag)
-                let text: [UInt8] = address
-                do { link = try maker.link(for: text.span, ref: ref) } catch { link = nil }
+            let text: [UInt8] = address
+            if let tenant = worker.catalog.tenant(tenantID), !tenant.isDeleted,
+                var maker = try? LinkMaker(worker, tenant, place.scope, tag: tag),
+                maker.make(for: text.span, ref: ref)
+            {
+                link = maker.fields
             }
             if link == nil { verdicts[0].0 = .unknown }
         }
         checks.tally(verdicts[...])
         if tag != .untagged {
             let tagged = TaggedCheck(tenant: tenantID, scope: place.scope, tag: tag)
-            worker.countAllows([address], verdicts, of: tagged)
+            worker.countAllows([worker.scratch.provider], verdicts, of: tagged)
         }
         deliver(PreparedMessage(verdict: verdicts[0].0, isValid: verdicts[0].isValid, link: link))
     }

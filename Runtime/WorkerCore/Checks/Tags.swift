@@ -81,20 +81,18 @@ extension WorkerContext {
 
     /// Counts the allows of a response, by provider.
     func countAllows(
-        _ addresses: AddressList,
+        _ providers: [MailProvider],
         _ verdicts: [(Verdict, isValid: Bool)],
         of check: TaggedCheck?
     ) {
         guard let check else { return }
-        var totals: [CountLabel: UInt64] = [:]
-        var canonical = CanonicalAddress()
-        addresses.each { at, address in
-            guard verdicts[at].0.decision == .allow else { return }
-            do { try canonical.read(address) } catch { return }
-            totals[CountLabel(tag: check.tag, provider: canonical.provider), default: 0] += 1
+        var totals: [UInt64] = Array(repeating: 0, count: MailProvider.allCases.count)
+        for at in verdicts.indices where verdicts[at].0.decision == .allow {
+            totals[Int(providers[at].rawValue)] += 1
         }
         let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
-        for (label, total) in totals {
+        for (provider, total) in zip(MailProvider.allCases, totals) where total > 0 {
+            let label: CountLabel = CountLabel(tag: check.tag, provider: provider)
             counts.allowed(total, of: check.tenant, day: day, check.scope, label)
         }
     }

@@ -36,12 +36,14 @@ package struct AddressRoutes {
         let addresses = try body.addresses()
         let refs = try worker.refs(body, count: addresses.count)
         let tag: TagHash = try worker.accept(tagOf: body, of: tenant)
+        let job = LinksJob(exchange, addresses, refs, tag, of: tenant.id, scope)
         guard addresses.count > Limits.linksPerTurnCount else {
-            answer.links(try LinkMaker(worker, tenant, scope, tag: tag).links(addresses[...], refs))
+            try job.addLinks(of: tenant, on: worker)
+            job.write(into: &answer)
             return .answered
         }
         guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
-        jobs[exchange] = LinksJob(exchange, addresses, refs, tag, of: tenant.id, scope)
+        jobs[exchange] = job
         return .later
     }
 }
@@ -53,23 +55,7 @@ extension WorkerContext {
     }
 }
 
-extension LinkMaker {
-    /// What each address gets; the slice's indices are those of the request.
-    fileprivate func links(
-        _ addresses: ArraySlice<String>,
-        _ refs: [[UInt8]]?
-    ) throws -> [UnsubscribeLink] {
-        try zip(addresses.indices, addresses).map { index, address in
-            let bytes = Array(address.utf8)
-            guard let link = try link(for: bytes.span, ref: refs?[index] ?? []) else {
-                throw Refused(.badRequest, "`addresses[\(index)]` is not an e-mail address.")
-            }
-            return link
-        }
-    }
-}
-
-/// More links than one turn makes.
+/// The links of one request, made piece by piece.
 private final class LinksJob: Job {
     let exchange: Exchange
     let tenant: TenantID
@@ -79,7 +65,8 @@ private final class LinksJob: Job {
     private let refs: [[UInt8]]?
     private let tag: TagHash
     private let scope: Scope
-    private var made: [UnsubscribeLink] = []
+    private var body: [UInt8] = Array(#"{"links":["#.utf8)
+    private var madeCount: Int = 0
 
     init(
         _ exchange: Exchange,
@@ -95,45 +82,56 @@ private final class LinksJob: Job {
         self.tag = tag
         self.tenant = tenant
         self.scope = scope
-        made.reserveCapacity(addresses.count)
     }
 
     func step(on worker: WorkerContext) -> Bool {
-        do {
+        do throws(Refused) {
             guard let tenant = worker.catalog.tenant(tenant), !tenant.isDeleted else {
                 throw Refused(.unauthorized, "The tenant was deleted.")
             }
-            let piece = addresses[made.count...].prefix(Limits.linksPerTurnCount)
-            made += try LinkMaker(worker, tenant, scope, tag: tag).links(piece, refs)
-            guard made.count == addresses.count else { return false }
-            worker.completeHTTP(exchange) { $0.links(self.made) }
-        } catch let refused as Refused {
-            worker.completeHTTP(exchange) { $0.refuse(refused) }
+            try addLinks(of: tenant, on: worker)
+            guard madeCount == addresses.count else { return false }
+            worker.completeHTTP(exchange) { self.write(into: &$0) }
         } catch {
-            worker.completeHTTP(exchange) {
-                $0.unavailable("This node could not create the links.")
-            }
+            worker.completeHTTP(exchange) { $0.refuse(error) }
         }
         return true
     }
-}
 
-extension HTTPAnswer {
-    fileprivate mutating func links(_ made: [UnsubscribeLink]) {
-        json { json in
-            json.beginObject()
-            json.key("links")
-            json.beginArray()
-            for link in made {
-                let token: [UInt8] = link.token
+    /// Makes the next piece.
+    func addLinks(of tenant: KnownTenant, on worker: WorkerContext) throws(Refused) {
+        var maker: LinkMaker = try LinkMaker(worker, tenant, scope, tag: tag)
+        for at in addresses.indices[madeCount...].prefix(Limits.linksPerTurnCount) {
+            let address: [UInt8] = Array(addresses[at].utf8)
+            guard maker.make(for: address.span, ref: refs?[at] ?? []) else {
+                throw Refused(.badRequest, "`addresses[\(at)]` is not an e-mail address.")
+            }
+            if at > 0 { body.append(UInt8(ascii: ",")) }
+            body.appendJSON { json in
+                let token: [UInt8] = maker.fields.token
                 json.beginObject()
                 json.key("token")
                 json.string(token.span)
-                json.members(of: link)
+                maker.writeMembers(into: &json)
                 json.endObject()
             }
-            json.endArray()
-            json.endObject()
+            madeCount += 1
         }
+        body.reserve(after: madeCount, of: addresses.count)
+    }
+
+    func write(into answer: inout HTTPAnswer) {
+        body += "]}".utf8
+        let whole: [UInt8] = body
+        answer.start(.ok)
+        answer.send("application/json", whole.span)
+    }
+}
+
+extension [UInt8] {
+    /// Reserves room for all results of a response, so that no later turn copies those before it.
+    mutating func reserve(after writtenCount: Int, of totalCount: Int) {
+        let expected: Int = Swift.min(count / writtenCount, Limits.resultBytes) * totalCount
+        if expected > capacity { reserveCapacity(expected + expected / 4) }
     }
 }

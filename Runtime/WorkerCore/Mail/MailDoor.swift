@@ -79,14 +79,14 @@ package final class MailCheckService: MailService {
             caller,
             into: &verdicts
         )
-        guard case .all(_, let queries) = judged else { return nil }
+        guard case .all(_, let hashed) = judged else { return nil }
         if !worker.functions.counted.isEmpty {
             let allows = worker.functions.takeCounted()
             // A table is asked whenever the mail is tried; it was counted when it was taken.
             if speech == .policy {
                 let message = question.message.isEmpty ? nil : question.message
                 let answer = CountedChecks.Answer.mail(caller.exchange, verdicts)
-                checks.count(allows, of: queries, place.tenant, message: message, answer)
+                checks.count(allows, of: hashed.queries, place.tenant, message: message, answer)
                 return MailJudgement(nil)
             }
         }

@@ -6,6 +6,7 @@ import NodeCatalog
 import NodeShared
 package import Servers
 import Suppression
+import Token
 import Wire
 
 extension CheckService: MilterService {
@@ -47,10 +48,7 @@ extension CheckService: MilterService {
         ) { [functions] prepared in
             if let link = prepared.link {
                 // An Unsubscribe button on a password reset would stop all password resets.
-                let headers = place.streamClass == .marketing ? link.headers : []
-                return finish(
-                    .allow(MilterLink(url: link.url, headers: headers, returnPath: link.returnPath))
-                )
+                return finish(.allow(MilterLink(link, hasHeaders: place.streamClass == .marketing)))
             }
             switch MailWord(prepared.verdict, isValid: prepared.isValid, functions.causes) {
             case .refuse(let text) where prepared.isValid && prepared.verdict.ruleCause != 0:
@@ -124,5 +122,15 @@ extension CheckService: MilterService {
             return .failure(MailPlace.Mistake(text: "\(header): \(cause)"))
         }
         return MailPlace.find(check.streamAndTopic, in: worker.catalog)
+    }
+}
+
+extension MilterLink {
+    fileprivate init(_ fields: MessageFields, hasHeaders: Bool) {
+        func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
+        var headers: [(name: String, value: String)] = []
+        if hasHeaders { fields.eachHeader { headers.append(($0.description, text($1))) } }
+        let returnPath: String? = fields.returnPath.isEmpty ? nil : text(fields.returnPath)
+        self.init(url: text(fields.url), headers: headers, returnPath: returnPath)
     }
 }

@@ -44,15 +44,13 @@ extension WorkerContext {
         )
     }
 
-    /// The spelling to store or to put into a link.
+    /// The spelling to store.
     ///
     /// It is empty if the tenant stores no addresses, or if the text is not this recipient's.
     package func spelling(_ text: Span<UInt8>, of person: Person, _ tenant: KnownTenant) -> [UInt8]
     {
-        guard tenant.storesAddresses, recipient(text, tenant) == person.recipient,
-            let own = try? CanonicalAddress.spelling(of: text)
-        else { return [] }
-        return own.count <= Suppression.Limits.storedAddressBytes ? own : scratch.copy()
+        guard tenant.storesAddresses, recipient(text, tenant) == person.recipient else { return [] }
+        return storedSpelling(of: text)
     }
 
     /// The address to store with a write of this record; empty for none.
@@ -101,4 +99,13 @@ extension WorkerContext {
         guard cache == nil, view.memory().filter.hasSeen(person, .tenant) else { return false }
         return (try? view.mark(person.erasure))?.suppressions.isEmpty != true
     }
+}
+
+/// A valid address as its sender spelled it, or its canonical form if that spelling is too long.
+func storedSpelling(of text: Span<UInt8>) -> [UInt8] {
+    guard let own = try? CanonicalAddress.spelling(of: text) else { return [] }
+    guard own.count > Suppression.Limits.storedAddressBytes else { return own }
+    var canonical: CanonicalAddress = CanonicalAddress()
+    try? canonical.read(text)
+    return canonical.copy()
 }

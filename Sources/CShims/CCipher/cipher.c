@@ -21,21 +21,31 @@ bool quell_cipher_run(bool seals, const void *key, const uint8_t *input, size_t 
     return is_done;
 }
 
-static void keyed_hash(const uint8_t *key, uint8_t mask, const uint8_t *input, size_t input_bytes,
-                       uint8_t *out) {
-    uint8_t block[SHA256_CBLOCK];
-    memset(block, mask, sizeof block);
-    for (int at = 0; at < 32; at++) block[at] ^= key[at];
-    SHA256_CTX context;
-    SHA256_Init(&context);
-    SHA256_Update(&context, block, sizeof block);
-    SHA256_Update(&context, input, input_bytes);
-    SHA256_Final(out, &context);
-    OPENSSL_cleanse(block, sizeof block);
+void quell_cipher_hmac_prepare(const void *key, void *states) {
+    for (int pad = 0; pad < 2; pad++) {
+        uint8_t block[SHA256_CBLOCK];
+        memset(block, pad == 0 ? 0x36 : 0x5c, sizeof block);
+        for (int at = 0; at < 32; at++) block[at] ^= ((const uint8_t *)key)[at];
+        SHA256_CTX context;
+        SHA256_Init(&context);
+        SHA256_Update(&context, block, sizeof block);
+        memcpy((uint8_t *)states + pad * sizeof context.h, context.h, sizeof context.h);
+        OPENSSL_cleanse(block, sizeof block);
+    }
 }
 
-void quell_cipher_hmac(const void *key, const uint8_t *input, size_t input_bytes, uint8_t *out) {
+/* Finishes a hash whose first block gave `state`. */
+static void resume(const uint8_t *state, const uint8_t *input, size_t input_bytes, uint8_t *out) {
+    SHA256_CTX context;
+    SHA256_Init(&context);
+    memcpy(context.h, state, sizeof context.h);
+    context.Nl = 8 * SHA256_CBLOCK;
+    SHA256_Update(&context, input, input_bytes);
+    SHA256_Final(out, &context);
+}
+
+void quell_cipher_hmac(const void *states, const uint8_t *input, size_t input_bytes, void *out) {
     uint8_t inner[SHA256_DIGEST_LENGTH];
-    keyed_hash(key, 0x36, input, input_bytes, inner);
-    keyed_hash(key, 0x5c, inner, sizeof inner, out);
+    resume(states, input, input_bytes, inner);
+    resume((const uint8_t *)states + 32, inner, sizeof inner, out);
 }

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -10,7 +11,9 @@ import pytest
 
 import dial
 from api import problem
-from cluster import DEADLINE, Cluster, Dialed, address, call, eventually, quell, split
+from cluster import (
+    DEADLINE, Cluster, Dialed, address, call, eventually, quell, split, thread_states)
+from configured import CHECK, Configured
 
 
 @pytest.fixture(scope="module")
@@ -95,6 +98,30 @@ def test_many_batches_of_one_tenant_delay_another_tenants_by_one(one):
             one.node.signal(signal.SIGCONT)
         list(finished)
     assert answered.index(links[-1]) < 12
+
+
+def test_a_single_check_does_not_wait_behind_small_batches(tmp_path):
+    """It arrives last. The access log has the order of the responses, whatever the machine does."""
+    log = tmp_path / "access.log"
+    people = json.dumps({"stream": "marketing", "addresses": [address() for _ in range(100)]})
+    with Configured(tmp_path, access_log=log) as node, contextlib.ExitStack() as stack:
+        bulk, other = ({"Authorization": f"Bearer {node.add_tenant(name)}",
+                        "Content-Type": "application/json"} for name in ("bulk", "other"))
+        links = [stack.enter_context(contextlib.closing(node.connect())) for _ in range(25)]
+        for link in links:
+            link.request("GET", "/livez")
+            link.getresponse().read()
+        node.process.send_signal(signal.SIGSTOP)
+        try:
+            eventually(lambda: thread_states(node.process.pid) == {"T"}, "a stopped node")
+            for link in links[:-1]:
+                link.request("POST", "/v1/prepare", people, {**bulk, "X-Request-Id": "race-batch"})
+            links[-1].request("GET", CHECK + address(), None, {**other, "X-Request-Id": "race-one"})
+        finally:
+            node.process.send_signal(signal.SIGCONT)
+        assert [link.getresponse().status for link in links] == [200] * 25
+        eventually(lambda: log.read_text().count("race-") == 25, "the access log")
+    assert re.findall(r"race-(\w+)", log.read_text())[0] == "one"
 
 
 @pytest.mark.alone

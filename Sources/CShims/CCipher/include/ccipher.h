@@ -11,5 +11,8 @@ bool quell_cipher_run(bool seals, const void *key, const uint8_t *input, size_t 
                       const uint8_t *header, size_t header_bytes, const uint8_t *nonce,
                       size_t nonce_bytes, uint8_t *out, size_t *written);
 
-/* Writes the 32 bytes of HMAC-SHA-256 (RFC 2104) under a key of 32 bytes. Allocates nothing. */
-void quell_cipher_hmac(const void *key, const uint8_t *input, size_t input_bytes, uint8_t *out);
+/* Writes the 64 bytes of SHA-256's states after the two pads of an HMAC key of 32 bytes. */
+void quell_cipher_hmac_prepare(const void *key, void *states);
+
+/* Writes the 32 bytes of HMAC-SHA-256 (RFC 2104) from those states. Allocates nothing. */
+void quell_cipher_hmac(const void *states, const uint8_t *input, size_t input_bytes, void *out);
