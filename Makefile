@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build install package run check test test-integration release-check live faults fuzz sim crowd bench format clean
+.PHONY: help setup build install package run check test test-integration release-check live faults fuzz sanitize sim crowd bench format clean
 
 help:
 	@echo 'make run               build, then serve a local cluster in the foreground'
@@ -17,6 +17,7 @@ help:
 	@echo 'make live              all black-box tests at full length, and those marked slow'
 	@echo 'make faults            a node that kills itself at each stage of a deploy (in make live)'
 	@echo 'make fuzz              libFuzzer on every parser, SECONDS=60 each; TARGET=csv for one'
+	@echo 'make sanitize          tests and fuzzers under sanitizers; ONLY=address, thread or fuzz'
 	@echo 'make sim               simulated clusters with every fault; SECONDS=600'
 	@echo 'make crowd             membership of 100 and 1,000 simulated nodes; NODES, SECONDS'
 	@echo 'make bench             speed and size beside Redis, nginx and PostgreSQL; MARKS, ROWS'
@@ -64,6 +65,10 @@ live: build faults
 
 fuzz: setup
 	@Scripts/fuzz.sh $(or $(SECONDS),60) $(TARGET)
+
+sanitize:
+	@Scripts/setup.sh test
+	@Scripts/sanitize.sh $(ONLY)
 
 sim: setup
 	@Scripts/sim.sh $(or $(SECONDS),600)

@@ -10,6 +10,8 @@
 # libFuzzer. Inputs that reached something new stay in .build-fuzz/corpus and are where the next run
 # begins. A finding is kept in .build-fuzz/findings with the line that repeats it, and ends in exit
 # code 1; minimise it, add it to Tests/Fuzz/Seeds, and `make test` guards it from then on.
+#
+# Scripts/sanitize.sh sets QUELL_FUZZ_SANITIZED to its own build with AddressSanitizer.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 
@@ -20,6 +22,11 @@ targets=(resp http token link form csv ndjson qfn address mail peer register mem
 scratch=.build-fuzz
 built=$scratch/release
 program=$scratch/quell-fuzz
+sanitizers=fuzzer
+if [[ -n ${QUELL_FUZZ_SANITIZED-} ]]; then
+    built=$QUELL_FUZZ_SANITIZED/debug program=$program-address sanitizers+=,address
+    export ASAN_OPTIONS=detect_leaks=0
+fi
 mkdir -p "$scratch"
 
 fail() { printf 'fuzz: %s\n' "$1" >&2; exit 1; }
@@ -32,6 +39,7 @@ build() {
     : >"$log"
     for module in Address Cluster FunctionHost FunctionKit Lists Mail Servers Storage Token \
         Milter Unpack WebhookFunction; do
+        [[ -z ${QUELL_FUZZ_SANITIZED-} ]] || break
         swift build -c release --sanitize fuzzer --scratch-path "$scratch" \
             -Xswiftc -enable-testing --target "$module" >>"$log" 2>&1 ||
             { cat "$log" >&2; fail 'the build failed, see above'; }
@@ -39,22 +47,25 @@ build() {
     local objects=() parts=(Suppression Cluster Wire Lists CGMime Mail Address FunctionKit
         FunctionHost CWasmtime Token EventLoop Servers Storage CLLHTTP Crypto CryptoBoringWrapper
         Cipher CCipher CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims Unpack
-        WebhookFunction ChildProcess Milter Disk)
+        WebhookFunction ChildProcess Milter Disk CTLSServer)
     for module in "${parts[@]}"; do
         [[ -d $built/$module.build ]] || continue
         mapfile -t -O "${#objects[@]}" objects < <(find "$built/$module.build" -name '*.o')
     done
     local maps=() map
     for map in Sources/CShims/*/module.modulemap Runtime/*/module.modulemap \
-        "$built"/{CCipher,CGMime,CLLHTTP,CWasmtime}.build/module.modulemap; do
+        "$built"/{CCipher,CGMime,CLLHTTP,CTLSServer,CWasmtime}.build/module.modulemap; do
         [[ -f $map ]] && maps+=(-Xcc "-fmodule-map-file=$map")
     done
-    swiftc -O -swift-version 6 -parse-as-library -sanitize=fuzzer -I "$built/Modules" \
+    # SwiftPM names the package after its folder.
+    local package=${PWD##*/}
+    package=${package,,} package=${package//[^a-z0-9]/_}
+    swiftc -O -swift-version 6 -parse-as-library "-sanitize=$sanitizers" -I "$built/Modules" \
         -I Runtime/CLLHTTP/include -I Runtime/CWasmtime/include \
         -I Sources/CShims/CGMime/include "${maps[@]}" \
-        -enable-upcoming-feature MemberImportVisibility \
+        -enable-upcoming-feature MemberImportVisibility -package-name "$package" \
         Tests/Fuzz/Targets/*.swift Tests/Fuzz/Entry/*.swift "${objects[@]}" \
-        -luv -llmdb -lz -lidn2 -lunistring -lcrypto -lzip -lexpat -lstdc++ \
+        -luv -llmdb -lz -lidn2 -lunistring -lssl -lcrypto -lzip -lexpat -lstdc++ \
         -o "$program" >"$log" 2>&1 ||
         { cat "$log" >&2; fail 'the harness does not link, see above'; }
 }
@@ -77,7 +88,7 @@ explore() {
     if [[ $status -ne 0 ]]; then
         local input
         input=$(sed -n "s/.*Test unit written to //p" "$log" | tail -n 1)
-        grep -a -E 'finding:|Fatal error|ERROR: libFuzzer' "$log" | head -n 3
+        grep -a -E 'finding:|Fatal error|ERROR: (libFuzzer|AddressSanitizer)' "$log" | head -n 3
         echo "fuzz: found ${input:-nothing, see $log}"
         echo "fuzz: repeat with  Scripts/fuzz.sh 0 $target ${input:-FILE}"
     fi

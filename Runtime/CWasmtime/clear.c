@@ -7,7 +7,8 @@
 
 typedef uint64_t line __attribute__((vector_size(64), aligned(1), may_alias));
 
-#if defined(__x86_64__)
+/* The loader chooses a clone before ThreadSanitizer is ready. */
+#if defined(__x86_64__) && !__has_feature(thread_sanitizer)
 __attribute__((target_clones("avx512f", "avx2", "default")))
 #endif
 static void clear(uint8_t *memory, size_t bytes) {
