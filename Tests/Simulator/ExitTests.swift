@@ -272,8 +272,8 @@ extension Drill {
         #expect(violation.contains(symptom))
     }
 
-    /// In the first, an unfinished readmission blocked `voters replace`. In the others, a node
-    /// distrusted a voter after `recover accept` for the very loss that had been accepted.
+    // In the first, an unfinished readmission blocked `voters replace`. In the others, a node
+    // distrusted a voter after `recover accept` for the very loss that had been accepted.
     @Test("drills that once failed", arguments: [1_000_300, 1_000_634, 1_000_848, 1_000_994])
     func kept(seed: UInt64) { #expect(Drill.random(seed: seed).violation == nil) }
 
