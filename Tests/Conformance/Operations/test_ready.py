@@ -180,6 +180,10 @@ def test_disks_that_hang(fresh, tmp_path):
 
 def test_missing_data(fresh):
     node = fresh().node
+    # A new node creates two log segments after it is ready, and exits if it cannot.
+    eventually((node.data / "2.log").exists, "the log segments")
+    node.stop()
+    node.run()
     node.data.rename(moved := node.data.with_name("moved"))
     for path in (VOTER, OPT_OUTS):
         becomes(node, path, 503, "missing")
