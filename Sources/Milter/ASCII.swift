@@ -40,14 +40,36 @@ extension [UInt8] {
 extension Span<UInt8> {
     /// The first index from `start` on that has this lower-case letter, in either case.
     func offset(ofLetter letter: UInt8, from start: Int) -> Int? {
-        // In windows, so that a text with only one of the two cases is not searched again and
-        // again.
-        for first in stride(from: start, to: count, by: 256) {
-            let window: Span<UInt8> = extracting(first: first + 256)
-            let lower: Int? = window.offset(of: letter, from: first)
-            let before: Span<UInt8> = window.extracting(first: lower ?? window.count)
-            if let found = before.offset(of: letter & ~0x20, from: first) ?? lower { return found }
-        }
-        return nil
+        var at: Int = skip(start..<count) { ($0 | .each(0x20)).marks(of: letter) }
+        while at < count, self[at].folded != letter { at += 1 }
+        return at < count ? at : nil
     }
+
+    /// Skips bytes eight at a time, up to the first one whose high bit `marks` sets.
+    ///
+    /// The last seven bytes of the range may be left for the caller to test.
+    @inline(__always)
+    func skip(_ range: Range<Int>, until marks: (UInt64) -> UInt64) -> Int {
+        var at: Int = range.lowerBound
+        while at &+ 8 <= range.upperBound {
+            let word: UInt64 = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: at, as: UInt64.self)
+            let found: UInt64 = marks(word.littleEndian) & .each(0x80)
+            if found != 0 { return at + found.trailingZeroBitCount / 8 }
+            at &+= 8
+        }
+        return at
+    }
+}
+
+// Tests of eight bytes at once. They set the high bit of the lowest byte that matches, and of no
+// byte below it.
+extension UInt64 {
+    @inline(__always)
+    static func each(_ byte: UInt8) -> UInt64 { 0x0101_0101_0101_0101 &* UInt64(byte) }
+
+    @inline(__always)
+    func marks(below byte: UInt8) -> UInt64 { (self &- .each(byte)) & ~self }
+
+    @inline(__always)
+    func marks(of byte: UInt8) -> UInt64 { (self ^ .each(byte)).marks(below: 1) }
 }

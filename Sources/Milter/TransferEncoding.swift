@@ -96,8 +96,7 @@ enum TransferEncoding: Equatable, Sendable {
             let last: Int = min(text.count, at + Limits.encodedLineBytes - 3 - column)
             // A line that begins with a hyphen could be read as a MIME boundary.
             let mayCopy: Bool = column > 0 || text[at] != UInt8(ascii: "-")
-            var end: Int = at
-            while mayCopy, end < last, isLiteral(in: text, at: end) { end += 1 }
+            let end: Int = mayCopy ? endOfLiterals(in: text, at..<last) : at
             if end > at {
                 out.put(text.extracting(at..<end))
                 (column, at) = (column + end - at, end)
@@ -108,6 +107,17 @@ enum TransferEncoding: Equatable, Sendable {
                 (column, at) = (column + 3, at + 1)
             }
         }
+    }
+
+    @inline(__always)
+    private static func endOfLiterals(in text: Span<UInt8>, _ range: Range<Int>) -> Int {
+        var end: Int = text.skip(range) {
+            $0 | $0.marks(below: 0x20) | $0.marks(of: 0x7f) | $0.marks(of: equals)
+        }
+        // Of the bytes that were skipped, only a last space can be one that ends a line.
+        if end > range.lowerBound { end -= 1 }
+        while end < range.upperBound, isLiteral(in: text, at: end) { end += 1 }
+        return end
     }
 
     @inline(__always)
@@ -141,14 +151,19 @@ enum TransferEncoding: Equatable, Sendable {
 
     private static func encodeBase64(_ text: Span<UInt8>, into out: inout ByteWriter) {
         let alphabet: [UInt8] = alphabet
-        for start in stride(from: 0, to: text.count, by: 3) {
-            if start > 0, start % (Limits.encodedLineBytes / 4 * 3) == 0 { out.put("\r\n") }
+        let lineBytes: Int = Limits.encodedLineBytes / 4 * 3
+        var start: Int = 0
+        while start < text.count {
+            if start > 0, start % lineBytes == 0 { out.put("\r\n") }
             let count: Int = min(3, text.count - start)
-            var bits: Int = 0
+            var (bits, characters): (Int, UInt32) = (0, 0)
             for at in 0..<3 { bits = bits << 8 | (at < count ? Int(text[start + at]) : 0) }
             for at in 0..<4 {
-                out.put(byte: at <= count ? alphabet[bits >> (18 - 6 * at) & 63] : equals)
+                let character: UInt8 = at <= count ? alphabet[bits >> (18 - 6 * at) & 63] : equals
+                characters = characters << 8 | UInt32(character)
             }
+            out.put(bigEndian: characters)
+            start += 3
         }
     }
 }

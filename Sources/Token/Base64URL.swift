@@ -18,17 +18,31 @@ enum Base64URL {
 
     static func encode(_ bytes: Span<UInt8>, replacing text: inout [UInt8]) {
         text.rewrite(atMost: (bytes.count * 4 + 2) / 3) { out in
-            for first in stride(from: 0, to: bytes.count, by: 3) {
-                let count: Int = bytes.count - first
-                var group: Int = Int(bytes[first]) << 16
-                if count > 1 { group |= Int(bytes[first + 1]) << 8 }
-                if count > 2 { group |= Int(bytes[first + 2]) }
-                out.put(byte: alphabet.byte(at: group >> 18))
-                out.put(byte: alphabet.byte(at: group >> 12 & 63))
-                if count > 1 { out.put(byte: alphabet.byte(at: group >> 6 & 63)) }
-                if count > 2 { out.put(byte: alphabet.byte(at: group & 63)) }
+            var first: Int = 0
+            while first + 3 <= bytes.count {
+                let group: Int =
+                    Int(bytes[first]) << 16 | Int(bytes[first + 1]) << 8 | Int(bytes[first + 2])
+                out.put(bigEndian: characters(of: group))
+                first += 3
             }
+            guard first < bytes.count else { return }
+            let hasTwo: Bool = first + 1 < bytes.count
+            let last: UInt32 = characters(
+                of: Int(bytes[first]) << 16 | (hasTwo ? Int(bytes[first + 1]) << 8 : 0)
+            )
+            out.put(bigEndian: UInt16(last >> 16))
+            if hasTwo { out.put(byte: UInt8(truncatingIfNeeded: last >> 8)) }
         }
+    }
+
+    /// The four characters for three bytes, the first in the highest byte.
+    @inline(__always)
+    private static func characters(of group: Int) -> UInt32 {
+        var text: UInt32 = 0
+        for at in 0..<4 {
+            text = text << 8 | UInt32(alphabet.byte(at: group >> (18 - 6 * at) & 63))
+        }
+        return text
     }
 
     /// The bytes, or nil when the text is not what `encode` writes.

@@ -57,8 +57,19 @@ public enum SealedMailbox {
     static func write(_ purpose: MailPurpose, _ bytes: Span<UInt8>, onto text: inout [UInt8]) {
         text.append(atMost: labelledCount) { out in
             out.put(byte: purpose.rawValue)
+            let whole: Int = bytes.count / 5 * 5
+            // Five bytes make eight characters.
+            for first in stride(from: 0, to: whole, by: 5) {
+                var (group, characters): (Int, UInt64) = (0, 0)
+                for at in 0..<5 { group = group << 8 | Int(bytes[first + at]) }
+                for at in 0..<8 {
+                    let character: UInt8 = alphabet.byte(at: group >> (35 - 5 * at) & 31)
+                    characters = characters << 8 | UInt64(character)
+                }
+                out.put(bigEndian: characters)
+            }
             var (pending, bits): (Int, Int) = (0, 0)
-            for at in bytes.indices {
+            for at in whole..<bytes.count {
                 pending = pending << 8 | Int(bytes[at])
                 bits += 8
                 while bits >= 5 {

@@ -116,6 +116,24 @@ public struct HTTPAnswer {
         send(body)
     }
 
+    /// Completes with a body, and takes over its buffer if the body may be large.
+    ///
+    /// Moving megabytes within their buffer is several times as fast as copying them to new pages.
+    public mutating func send(_ type: StaticString, taking body: inout [UInt8]) {
+        defer { body = [] }
+        guard body.count > output.capacity, !isHead, !isBodiless else {
+            let whole: [UInt8] = body
+            return send(type, whole.span)
+        }
+        field("Content-Type", type)
+        put("Content-Length: ")
+        put(number: body.count)
+        put("\r\n\r\n")
+        body.insert(contentsOf: output, at: 0)
+        swap(&body, &output)
+        stage = .complete
+    }
+
     private mutating func send(_ body: Span<UInt8>) {
         let sent = isHead || isBodiless ? 0 : body.count
         output.append(atMost: 40 + sent) { out in

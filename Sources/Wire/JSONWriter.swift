@@ -135,10 +135,8 @@ public struct JSONWriter: ~Copyable {
         beginValue()
         bytes.append(atMost: 34) { out in
             out.put(byte: UInt8(ascii: "\""))
-            for at in 0..<32 {
-                let rest: UInt64 = (at < 16 ? high : low) &<< UInt64(4 * (at % 16))
-                out.put(byte: hexDigit(UInt8(rest >> 60)))
-            }
+            out.put(hexOf: high)
+            out.put(hexOf: low)
             out.put(byte: UInt8(ascii: "\""))
         }
     }
@@ -344,6 +342,26 @@ extension JSONWriter {
 
     private mutating func append(hex digit: UInt8) {
         bytes.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
+    }
+}
+
+extension ByteWriter {
+    /// Writes 16 lower-case hexadecimal digits, computed together.
+    @inline(__always)
+    fileprivate mutating func put(hexOf number: UInt64) {
+        put(bigEndian: Self.hexDigits(of: number >> 32))
+        put(bigEndian: Self.hexDigits(of: number & 0xFFFF_FFFF))
+    }
+
+    @inline(__always)
+    private static func hexDigits(of half: UInt64) -> UInt64 {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        // One digit's value in each byte. Adding 6 carries into bit 4 for the letters.
+        var values: UInt64 = (half | half << 16) & 0x0000_FFFF_0000_FFFF
+        values = (values | values << 8) & 0x00FF_00FF_00FF_00FF
+        values = (values | values << 4) & (0x0F * ones)
+        let letters: UInt64 = (values + 6 * ones) >> 4 & ones
+        return values + 0x30 * ones + 0x27 * letters
     }
 }
 

@@ -33,6 +33,25 @@ private func write(
         )
     }
 
+    @Test(
+        "a body that is taken over gives the same bytes",
+        arguments: [0, 2, 50_000],
+        [false, true]
+    )
+    func taken(count: Int, isHead: Bool) {
+        let original = (0..<count).map { UInt8(0x30 + $0 % 61) }
+        let copied = write(isHead: isHead) { answer in
+            answer.start(.ok)
+            answer.send("text/plain", original.span)
+        }
+        let taken = write(isHead: isHead) { answer in
+            var body = original
+            answer.start(.ok)
+            answer.send("text/plain", taking: &body)
+        }
+        #expect(taken == copied)
+    }
+
     @Test("a value cannot begin a second field")
     func injection() {
         let text = write { answer in

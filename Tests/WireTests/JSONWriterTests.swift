@@ -36,6 +36,17 @@ struct JSONWriterTests {
         )
     }
 
+    @Test("writes every hexadecimal digit at every position")
+    func hexadecimal() {
+        for turn in 0..<16 {
+            let digits: UInt64 = 0x0123_4567_89AB_CDEF
+            let high = digits << (4 * turn) | digits >> (64 - 4 * turn)
+            var bytes: [UInt8] = []
+            bytes.appendJSON { $0.hex(high: high, low: ~high) }
+            #expect(bytes == Array("\"\(hexText(high))\(hexText(~high))\"".utf8))
+        }
+    }
+
     @Test("finds every byte that needs care, at every position")
     func plainBytes() {
         for byte in UInt8.min...UInt8.max {

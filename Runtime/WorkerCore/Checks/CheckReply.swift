@@ -145,9 +145,8 @@ struct CheckReply {
             // The members of `rest` continue the object that `body` has opened.
             body += "],".utf8
             body += rest.dropFirst()
-            let whole: [UInt8] = body
             answer.start(.ok)
-            answer.send("application/json", whole.span)
+            answer.send("application/json", taking: &body)
         }
     }
 }

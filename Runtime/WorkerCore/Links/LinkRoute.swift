@@ -122,9 +122,8 @@ private final class LinksJob: Job {
 
     func write(into answer: inout HTTPAnswer) {
         body += "]}".utf8
-        let whole: [UInt8] = body
         answer.start(.ok)
-        answer.send("application/json", whole.span)
+        answer.send("application/json", taking: &body)
     }
 }
 

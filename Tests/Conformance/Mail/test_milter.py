@@ -168,6 +168,18 @@ def test_the_placeholder_in_a_newsletter(server, encoding):
     assert max(map(len, sent.content.split(b"\r\n"))) <= 998
 
 
+def test_quoted_printable_stays_safe_for_any_relay(server):
+    """Each byte that needs an escape, at each position of the eight that are read together."""
+    text = "".join(f"{'x' * column}{odd}{rest}\n" for column in range(18)
+                   for odd in " \t=\x01\x7fé" for rest in ("", "y" * 9)) + PLACEHOLDER + "\n"
+    mail = EmailMessage(policy=policy.SMTP)
+    mail.set_content(text, cte="quoted-printable")
+    sent = server.send(mail.as_bytes(), address())
+    assert sent.mail.get_content().replace("\r\n", "\n") == text.replace(PLACEHOLDER, sent.url)
+    for line in sent.content.partition(b"\r\n\r\n")[2].decode("ascii").split("\r\n"):
+        assert line.replace("\t", " ").isprintable() and line == line.rstrip()
+
+
 @pytest.mark.parametrize("body, expected", [
     (f'<a href="http://{PLACEHOLDER.lower()}/">', '<a href="{}">'),
     ("Stop: QUELL_UNSUBSC\n RIBE_URL.", "Stop: {}."),
