@@ -22,7 +22,7 @@ class Site:
         for node in self.nodes:
             (self.disk / node.name).touch()  # spares the wait for a missing file
         self.restart()
-        eventually(lambda: all(self.files().values()), "the witness files are written")
+        self.wait_until_recorded()
 
     def start(self, node: Node) -> None:
         alive(node, {"QUELL_WITNESS": str(self.disk / node.name), **self.env})
@@ -88,7 +88,6 @@ class Site:
 def test_required_files_stop_a_rollback_but_no_rolling_restart(
         fresh: Fresh, tmp_path: Path) -> None:
     site = Site(fresh(nodes=3), tmp_path, required=True)
-    site.wait_until_recorded()
     lost = site.lose_opt_out(site.unmount)
 
     def is_stuck() -> bool:
@@ -120,7 +119,6 @@ def test_required_files_stop_a_rollback_but_no_rolling_restart(
 def test_accept_ends_the_wait_for_a_lost_file(fresh: Fresh, tmp_path: Path) -> None:
     cluster = fresh(caches=1)
     site, cache = Site(cluster, tmp_path, required=True), cluster.caches[0]
-    site.wait_until_recorded()
     site.restart(site.unmount)
     eventually(lambda: "STUCK" in site.run("recover"), "the voter is stuck", every=0.5)
     assert "if the file is lost, run `quell recover accept`" in site.run("doctor")
