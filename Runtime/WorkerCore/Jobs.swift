@@ -17,8 +17,14 @@ package import Wire
 package protocol Job: TakesTurns {
     var exchange: Exchange { get }
     var isWaiting: Bool { get set }
+    /// Whether it counts toward the limit of concurrent long responses.
+    var takesPlace: Bool { get }
     /// Does a piece; true when the answer is complete.
     func step(on worker: WorkerContext) -> Bool
+}
+
+extension Job {
+    package var takesPlace: Bool { true }
 }
 
 /// The jobs of one worker thread, by request.
@@ -68,17 +74,22 @@ package final class JobQueue {
     }
 
     package func hasRoom(for tenant: TenantID) -> Bool {
-        let takers: [TenantID] = jobs.values.map(\.tenant)
+        let takers: [TenantID] = jobs.values.filter(\.takesPlace).map(\.tenant)
         return TenantPlaces(count: Limits.jobsCount).hasRoom(for: tenant, takers: takers)
     }
 }
 
-/// /v1/check or /v1/prepare with more addresses than one turn answers.
+/// /v1/check or /v1/prepare that takes more than one turn.
 final class CheckJob: Job {
     let exchange: Exchange
     var isWaiting = false
     var lastTurn: UInt64 = 0
     var tenant: TenantID { key.tenant }
+    /// A small batch is a job only because of a slow rule, and must not get others refused.
+    var takesPlace: Bool { reply.addresses.count > reply.pieceCount }
+    /// The piece whose rules have not all been asked.
+    private var paused: PausedBatch?
+    private var age: AllowAge
     private let checks: CheckService
     private var reply: CheckReply
     private let readings: [OtherReading]
@@ -94,8 +105,8 @@ final class CheckJob: Job {
     private var waitsForCounts = false
     /// The piece that waits for an upstream node.
     private var hashed: HashedAddresses?
-    /// The addresses of the next piece; it follows the time that the last piece took.
-    private var pieceCount: Int
+    /// The results to write in the next turn; it follows the time that the last ones took.
+    private var resultsCount: Int = Limits.linksPerTurnCount
 
     init(
         _ exchange: Exchange,
@@ -103,9 +114,13 @@ final class CheckJob: Job {
         _ reply: CheckReply,
         _ key: KnownKey,
         _ place: KnownTenant.Place,
+        paused: PausedBatch? = nil,
         checks: CheckService
     ) {
         self.checks = checks
+        self.paused = paused
+        age = AllowAge(of: key.tenant, on: checks.worker)
+        if paused != nil { age.noteLookup(on: checks.worker) }
         self.exchange = exchange
         self.reply = reply
         readings = question.readings
@@ -114,8 +129,6 @@ final class CheckJob: Job {
         isPreview = question.isPreview
         self.key = key
         (scope, streamClass) = place
-        // On a cache node each piece costs a round trip, so it keeps its full size.
-        pieceCount = checks.cache == nil ? Limits.linksPerTurnCount : reply.pieceCount
         verdicts.reserveCapacity(reply.addresses.count)
     }
 
@@ -135,13 +148,11 @@ final class CheckJob: Job {
             // The previous piece may have waited for a frequency cap, and is final only now.
             let isNew: Bool =
                 !reply.lags(behind: verdicts) && verdicts.count < reply.addresses.count
-            let slice: TimeSlice = TimeSlice(worker.clock)
-            defer { if isNew { resizePieces(by: slice) } }
             if isNew, judges(a: tenant, on: worker) {
                 isWaiting = true
                 return false
             }
-            try reply.addResults(verdicts, atMost: reply.pieceCount, on: worker)
+            try addResults(on: worker)
         } catch {
             worker.completeHTTP(exchange) { $0.refuse(error) }
             return true
@@ -149,6 +160,7 @@ final class CheckJob: Job {
         guard verdicts.count == reply.addresses.count, !reply.lags(behind: verdicts) else {
             return false
         }
+        if age.isTooOld(on: worker) { renewAllows(of: tenant, on: worker) }
         worker.completeHTTP(exchange) {
             self.reply.write(self.verdicts, self.stalenessNanos, on: worker, into: &$0)
         }
@@ -157,33 +169,61 @@ final class CheckJob: Job {
 }
 
 extension CheckJob {
-    private func resizePieces(by slice: TimeSlice) {
-        guard checks.cache == nil else { return }
-        let fitting: Int = slice.fitting(after: pieceCount)
-        pieceCount = min(max(fitting, Limits.smallestPieceCount), reply.pieceCount)
+    private func addResults(on worker: WorkerContext) throws(Refused) {
+        let (slice, first): (TimeSlice, Int) = (TimeSlice(worker.clock), reply.writtenCount)
+        try reply.addResults(verdicts, atMost: resultsCount, on: worker)
+        guard reply.writtenCount - first == resultsCount else { return }
+        let fitting: Int = slice.fitting(after: resultsCount)
+        resultsCount = min(max(fitting, Limits.smallestPieceCount), Limits.linksPerTurnCount)
     }
 
-    /// Judges a piece; true when it waits for what functions count, or for a holder.
-    private func judges(a tenant: KnownTenant, on worker: WorkerContext) -> Bool {
-        let first = verdicts.count
-        let count: Int = worker.cache?.scanPieceCount ?? pieceCount
-        let piece = reply.addresses.piece(from: first, count: count)
+    private func renewAllows(of tenant: KnownTenant, on worker: WorkerContext) {
+        let addresses: AddressList = reply.addresses
+        addresses.each { at, address in
+            guard verdicts[at].0.decision == .allow else { return }
+            let query: Query? = worker.query(address, tenant, at: (scope, streamClass))
+            verdicts[at].0 = age.renewed(query, on: worker)
+            if verdicts[at].0.decision != .allow { reply.dropResults() }
+        }
+        stalenessNanos = worker.cache == nil ? worker.view.stalenessNanos(now: worker.now()) : nil
+    }
+
+    /// Reads the records of the next piece, and asks the rules if one turn is enough for that.
+    private func beginPiece(of tenant: KnownTenant, on worker: WorkerContext) -> CheckService.Judged
+    {
+        let count: Int = worker.cache?.scanPieceCount ?? reply.pieceCount
+        let piece = reply.addresses.piece(from: verdicts.count, count: count)
         // Each piece holds the lease against its own `now`; the answer names the oldest.
-        let caller = Caller(door: .http, exchange: exchange)
-        let judged = checks.judge(
+        let judged: CheckService.Judged = checks.judge(
             piece,
             readings: readings,
             hashed: hashed?.queries.count == piece.count ? hashed : nil,
             context: context,
             needsTimes: reply.hasTimes,
             needsProviders: reply.needsProviders,
+            mayPause: true,
             scope,
             streamClass,
             tenant,
             Sender(key: key),
-            caller,
+            Caller(door: .http, exchange: exchange),
             into: &verdicts
         )
+        if case .asks = judged { return judged }
+        age.noteLookup(on: worker)
+        return judged
+    }
+
+    /// Works on a piece; true when it waits for what functions count, or for a holder.
+    private func judges(a tenant: KnownTenant, on worker: WorkerContext) -> Bool {
+        let first = verdicts.count
+        var judged: CheckService.Judged =
+            paused.take().map { .pauses($0) } ?? beginPiece(of: tenant, on: worker)
+        if case .pauses(let batch) = judged { judged = checks.resume(batch, into: &verdicts) }
+        if case .pauses(let batch) = judged {
+            paused = batch
+            return false
+        }
         hashed = if case .asks(let kept) = judged { kept } else { nil }
         guard case .all(let staleness, let asked) = judged else { return true }
         reply.append(asked)

@@ -23,6 +23,10 @@ enum Limits {
     static let resultBytes: Int = 1_536
     /// Addresses of a piece, however slow the tenant's rule is: each call has a fixed cost.
     static let smallestPieceCount: Int = 8
+    /// Addresses of a piece for rules that have not been timed yet: one pipelined run over RESP.
+    static let firstPieceCount: Int = 64
+    /// Addresses of a piece for the fastest rules: as many as one call takes.
+    static let largestPieceCount: Int = 512
     /// Bytes of a function's window that path, query and body do not get: the header, the fields
     /// around them and two header values of 256 bytes.
     static let directOverheadBytes = 1_024

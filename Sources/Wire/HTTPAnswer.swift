@@ -116,7 +116,7 @@ public struct HTTPAnswer {
         send(body)
     }
 
-    /// Completes with a body, and takes over its buffer if the body may be large.
+    /// Completes with a body, and takes over its buffer if the output would have to grow for it.
     ///
     /// Moving megabytes within their buffer is several times as fast as copying them to new pages.
     public mutating func send(_ type: StaticString, taking body: inout [UInt8]) {

@@ -206,17 +206,21 @@ final class ServingLoop: Turn {
     /// Gives one time slice to the backlogs or to the jobs, which alternate while both have work.
     private func doLongWork() {
         let hasBacklog: Bool = servers.contains(where: \.hasBacklog)
-        let hasJobs: Bool = http.jobs.hasWork || relayed.jobs.hasWork
         guard hasBacklog || hasJobs else { return }
         send()  // what is finished does not wait for the slice
         jobsWentLast = hasJobs && !(hasBacklog && jobsWentLast)
         if jobsWentLast {
             http.jobs.step()
             relayed.jobs.step()
+            http.checks.pausedRuns.step()
         } else {
             for server in servers { server.serveBacklog() }
         }
-        if http.jobs.hasWork || relayed.jobs.hasWork { loop.again() }
+        if hasJobs { loop.again() }
+    }
+
+    private var hasJobs: Bool {
+        http.jobs.hasWork || relayed.jobs.hasWork || http.checks.pausedRuns.hasWork
     }
 
     /// Passes on the writes and questions for other threads, and the finished responses.

@@ -30,7 +30,7 @@ struct CheckReply {
     private let tagged: TaggedCheck?
     /// The beginning of a prepared response, with the results that are written so far.
     private var body: [UInt8] = []
-    private var writtenCount: Int = 0
+    private(set) var writtenCount: Int = 0
     /// What the checks have found out about each address, as far as the response needs it.
     private var providers: [MailProvider] = []
     private var queries: [Query?] = []
@@ -115,6 +115,12 @@ struct CheckReply {
         }
         writtenCount += piece.count
         body.reserve(after: writtenCount, of: addresses.count)
+    }
+
+    /// Forgets the prepared results, because one of their verdicts has changed.
+    mutating func dropResults() {
+        writtenCount = 0
+        body.removeAll(keepingCapacity: true)
     }
 
     /// Writes the whole response, and counts its allows under the tag.

@@ -104,6 +104,7 @@ extension CheckService {
             context: question.context,
             needsTimes: reply.hasTimes,
             needsProviders: reply.needsProviders,
+            mayPause: true,
             scope,
             streamClass,
             tenant,
@@ -112,8 +113,13 @@ extension CheckService {
             into: &verdicts
         )
         guard case .all(let staleness, let hashed) = judged else {
-            let job = CheckJob(exchange, question, reply, key, place, checks: self)
-            cache?.wait(WaitingCheck(job, caller))
+            let paused: PausedBatch? = if case .pauses(let batch) = judged { batch } else { nil }
+            let job = CheckJob(exchange, question, reply, key, place, paused: paused, checks: self)
+            if paused == nil {
+                cache?.wait(WaitingCheck(job, caller))
+            } else {
+                jobs[exchange] = job
+            }
             return .later
         }
         reply.append(hashed)

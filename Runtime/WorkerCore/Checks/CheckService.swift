@@ -19,6 +19,8 @@ import Wire
 package final class CheckService {
     let worker: WorkerContext
     let jobs: JobQueue
+    /// Runs of RESP checks whose rules take several turns (RulePieces.swift).
+    package let pausedRuns: JobQueue
     let functions: LoopFunctions
     let cache: LoopCache?
     /// The queue of the thread that counts messages for frequency caps.
@@ -38,6 +40,7 @@ package final class CheckService {
     package init(worker: WorkerContext, jobs: JobQueue, state: StateDoor, loop: Loop) {
         self.worker = worker
         self.jobs = jobs
+        pausedRuns = JobQueue(worker: worker)
         functions = worker.functions
         cache = worker.cache
         self.state = state
@@ -80,6 +83,8 @@ package final class CheckService {
         case all(stalenessNanos: UInt64?, HashedAddresses)
         /// None has: a cache node asks for some of them, and they must be judged again then.
         case asks(HashedAddresses)
+        /// None has: the rules need several turns, each with `resume`. Only with `mayPause`.
+        case pauses(PausedBatch)
     }
 
     /// Judges some addresses against one `now`.
@@ -93,6 +98,7 @@ package final class CheckService {
         context: SenderContext = SenderContext(),
         needsTimes: Bool = true,
         needsProviders: Bool = false,
+        mayPause: Bool = false,
         _ scope: Scope,
         _ streamClass: StreamClass,
         _ tenant: KnownTenant,
@@ -145,19 +151,42 @@ package final class CheckService {
             verdicts.removeSubrange(first...)
             return .asks(hashed)
         }
+        let stalenessNanos: UInt64? =
+            if let cache { cache.stalenessNanos(now: asked) } else {
+                worker.view.stalenessNanos(now: asked)
+            }
         if let rules {
             var decisions: [Decision] = verdicts[first...].map(\.0.decision)
             var run = CheckRun(tenant: tenant.id, sender: sender, nowMillis: asked.wallMillis)
             run.isRecheck = context.isRecheck
             let position: Int = addresses.ranges.startIndex
+            if mayPause, queries.count > rules.pieceCount {
+                let pieces: RulePieces = RulePieces(
+                    run: run,
+                    queries: queries,
+                    addresses: seen,
+                    context: context,
+                    position: position,
+                    decisions: decisions
+                )
+                let own: [(Verdict, isValid: Bool)] = Array(verdicts[first...])
+                verdicts.removeSubrange(first...)
+                return .pauses(
+                    PausedBatch(pieces, own, hashed, stalenessNanos: stalenessNanos, asked: asked)
+                )
+            }
             apply(rules, run, queries, seen, context: context, from: position, &decisions)
             for at in decisions.indices { follow(decisions[at], at: at, &verdicts[first + at].0) }
         }
-        let spent = Clock.bootNanoseconds() - asked.bootNanos
-        let count = UInt64(max(addresses.count, 1))
-        worker.metrics.checkAnswer.record(nanoseconds: spent / count, times: count)
-        if let cache { return .all(stalenessNanos: cache.stalenessNanos(now: asked), hashed) }
-        return .all(stalenessNanos: worker.view.stalenessNanos(now: asked), hashed)
+        recordTime(of: addresses.count, since: asked)
+        return .all(stalenessNanos: stalenessNanos, hashed)
+    }
+
+    /// Adds checks that were decided together to the metric of the time per check.
+    func recordTime(of count: Int, since asked: Instant) {
+        let spent: UInt64 = Clock.bootNanoseconds() - asked.bootNanos
+        let times: UInt64 = UInt64(max(count, 1))
+        worker.metrics.checkAnswer.record(nanoseconds: spent / times, times: times)
     }
 
     /// Decides a run of RESP checks by the records; false if a cache node must wait for some.
@@ -175,13 +204,7 @@ package final class CheckService {
     /// Asks the rules about the allows of a run that was looked up.
     func tighten(_ run: inout PreparedChecks, by key: KnownKey, now: Instant) {
         guard let rules = functions.beginCheck(key.tenant) else { return }
-        let asked: CheckRun = CheckRun(
-            tenant: key.tenant,
-            sender: Sender(key: key),
-            nowMillis: now.wallMillis,
-            allowsOnly: true
-        )
-        apply(rules, asked, run.checks, run.addresses, &run.decisions)
+        apply(rules, CheckRun(allowsOf: key, now: now), run.checks, run.addresses, &run.decisions)
     }
 
     /// Replies to a run that is decided.
@@ -191,9 +214,7 @@ package final class CheckService {
         into replies: inout RESPReplies
     ) {
         let counts = run.answer(functions.postponed, into: &replies)
-        let spent = Clock.bootNanoseconds() - asked.bootNanos
-        let times = UInt64(max(counts.total, 1))
-        worker.metrics.checkAnswer.record(nanoseconds: spent / times, times: times)
+        recordTime(of: Int(counts.total), since: asked)
         worker.metrics.count(counts)
     }
 
@@ -216,7 +237,7 @@ package final class CheckService {
     ///
     /// `first` is the position of the first query in the sender's request. A cache node cannot
     /// count messages, so an allow under a frequency cap is `unknown` there.
-    private func apply(
+    func apply(
         _ rules: TenantFunctions,
         _ run: CheckRun,
         _ queries: [Query?],
@@ -225,6 +246,10 @@ package final class CheckService {
         from first: Int = 0,
         _ decisions: inout [Decision]
     ) {
+        // The time of a few messages is mostly the fixed cost of a call.
+        let slice: TimeSlice? =
+            queries.count < Limits.smallestPieceCount ? nil : TimeSlice(worker.clock)
+        defer { if let slice { rules.resizePieces(to: slice.fitting(after: queries.count)) } }
         var name: [UInt8]?
         functions.tighten(
             by: rules.rules,
@@ -247,7 +272,7 @@ package final class CheckService {
     }
 
     /// Replaces a verdict that a rule has changed.
-    private func follow(_ decision: Decision, at index: Int, _ verdict: inout Verdict) {
+    func follow(_ decision: Decision, at index: Int, _ verdict: inout Verdict) {
         guard decision != verdict.decision else { return }
         verdict = Verdict(
             decision: decision,

@@ -26,6 +26,16 @@ struct CheckedAddresses {
         bytes.removeLast(bytes.count - (ends.last ?? 0))
     }
 
+    /// The addresses of some of the queries; none if none were kept.
+    func piece(_ range: Range<Int>) -> CheckedAddresses {
+        var piece: CheckedAddresses = CheckedAddresses()
+        guard !range.isEmpty, range.upperBound <= ends.count else { return piece }
+        let start: Int = range.lowerBound > 0 ? ends[range.lowerBound - 1] : 0
+        piece.bytes = Array(bytes[start..<ends[range.upperBound - 1]])
+        piece.ends = ends[range].map { $0 - start }
+        return piece
+    }
+
     /// Calls `body` with the address of a query; it is empty if none was kept.
     func with(_ index: Int, _ body: (Span<UInt8>) -> Void) {
         guard index < ends.count else { return body(bytes.span.extracting(first: 0)) }

@@ -25,7 +25,7 @@ import Wire
 /// An allow that counts.
 package struct CountedAllow {
     /// Its place in the run.
-    package let index: Int
+    package var index: Int
     /// How many there may be.
     let most: Int
     /// Minutes for which each counts.

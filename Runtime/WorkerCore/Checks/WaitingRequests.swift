@@ -24,7 +24,14 @@ final class WaitingCheck: Waiting {
         self.caller = caller
     }
 
-    func goOn(_ checks: CheckService) -> Bool { job.step(on: checks.worker) }
+    func goOn(_ checks: CheckService) -> Bool {
+        job.isWaiting = false
+        if job.step(on: checks.worker) { return true }
+        guard !job.isWaiting else { return false }
+        // The upstream node has answered, but rules or links need further turns.
+        checks.jobs[job.exchange] = job
+        return true
+    }
 }
 
 /// A run of checks over RESP that does.
@@ -43,22 +50,39 @@ final class WaitingRun: Waiting {
         let worker: WorkerContext = checks.worker
         let asked = worker.now()
         guard checks.lookUp(&run, for: caller, now: asked) else { return false }
+        defer { swap(&run, &checks.spareRun) }
+        guard let (key, tenant) = checks.sender(principal, of: run, caller.exchange) else {
+            return true
+        }
+        // Domain rules were enabled meanwhile, and the run has not asked about them.
+        if tenant.domainRules != .off, !run.hasDomains {
+            run.decisions = run.decisions.map { $0 == .allow ? .unknown : $0 }
+        }
+        if checks.pauses(&run, caller.exchange, by: key, now: asked) { return true }
         _ = worker.resp?.complete(caller.exchange) { replies in
-            // The key may have been revoked meanwhile.
-            guard let key = worker.catalog.key(principal: self.principal),
-                let tenant = worker.catalog.tenant(key.tenant), !tenant.isDeleted
-            else {
-                for _ in 0..<self.run.commandsCount { replies.error(RESPDenied.revoked.text) }
-                return
-            }
-            // Domain rules were enabled meanwhile, and the run has not asked about them.
-            if tenant.domainRules != .off, !self.run.hasDomains {
-                self.run.decisions = self.run.decisions.map { $0 == .allow ? .unknown : $0 }
-            }
             checks.tighten(&self.run, by: key, now: asked)
             checks.answer(&self.run, asked, into: &replies)
         }
-        swap(&run, &checks.spareRun)
         return true
+    }
+}
+
+extension CheckService {
+    /// The key and tenant of a run that has waited; refuses the run if they are gone meanwhile.
+    func sender(
+        _ principal: UInt64,
+        of run: borrowing PreparedChecks,
+        _ exchange: Exchange
+    ) -> (KnownKey, KnownTenant)? {
+        if let key = worker.catalog.key(principal: principal),
+            let tenant = worker.catalog.tenant(key.tenant), !tenant.isDeleted
+        {
+            return (key, tenant)
+        }
+        let count: Int = run.commandsCount
+        _ = worker.resp?.complete(exchange) { replies in
+            for _ in 0..<count { replies.error(RESPDenied.revoked.text) }
+        }
+        return nil
     }
 }

@@ -53,7 +53,7 @@ private struct CheckLane {
 struct CheckRun {
     let tenant: TenantID
     let sender: Sender
-    let nowMillis: UInt64
+    var nowMillis: UInt64
     /// Pass over what the records do not allow; else a guest that would allow it is counted.
     var allowsOnly: Bool = false
     /// Leave out the rules that depend on the sender's tag or attributes.

@@ -43,7 +43,7 @@ package final class LoopFunctions {
     private var buffer: [UInt8] = []
     private var lanes = CheckLanes()
     /// What the rules have said about the last run.
-    private var findings: RuleFindings = RuleFindings()
+    var findings: RuleFindings = RuleFindings()
     /// The rules and reasons that verdicts name by a number.
     package private(set) var causes: RuleCauses = RuleCauses()
     private var comparisons = Comparisons()

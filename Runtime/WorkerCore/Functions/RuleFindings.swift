@@ -45,6 +45,19 @@ struct RuleFindings {
         return true
     }
 
+    /// Takes over the findings about one piece of a run that has `count` messages.
+    mutating func take(_ other: inout RuleFindings, about piece: Range<Int>, of count: Int) {
+        for (index, millis) in other.postponed { postponed[piece.lowerBound + index] = millis }
+        for var allow in other.counted {
+            allow.index += piece.lowerBound
+            counted.append(allow)
+        }
+        other.counted = []
+        guard !other.causes.isEmpty else { return }
+        if causes.isEmpty { causes = Array(repeating: 0, count: count) }
+        causes.replaceSubrange(piece, with: other.causes)
+    }
+
     /// After several rules: keeps the caps of messages that are still allowed, by message.
     mutating func groupCounted(_ decisions: [Decision]) {
         guard !counted.isEmpty else { return }

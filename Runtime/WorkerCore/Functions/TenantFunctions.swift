@@ -38,6 +38,8 @@ final class TenantFunctions {
     private(set) var preferences: ServedFunction?
     /// Whether checks must bring their addresses along.
     private(set) var seesAddresses: Bool = false
+    /// How many messages the rules are asked about in one turn.
+    private(set) var pieceCount: Int = Limits.firstPieceCount
 
     /// Starts with the functions of all tenants, if there are any.
     init(inheriting shared: TenantFunctions? = nil) {
@@ -46,6 +48,13 @@ final class TenantFunctions {
         unsubscribe = shared.unsubscribe
         preferences = shared.preferences
         seesAddresses = shared.seesAddresses
+    }
+
+    /// Follows how many messages the rules have lately decided in one time slice.
+    func resizePieces(to fittingCount: Int) {
+        // It grows slowly, because a piece can be quick only for being denied by the records.
+        let most: Int = min(2 * pieceCount, Limits.largestPieceCount)
+        pieceCount = min(max(fittingCount, Limits.smallestPieceCount), most)
     }
 
     /// Adds a rule or a page; false for a function of another kind.

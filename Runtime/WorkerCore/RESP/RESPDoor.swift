@@ -153,6 +153,10 @@ package final class RESPCommands: RESPService {
             swap(&prepared, &checks.spareRun)
             return .later
         }
+        if checks.pauses(&run, exchange, by: key, now: asked) {
+            swap(&run, &prepared)
+            return .later
+        }
         checks.tighten(&run, by: key, now: asked)
         if !worker.functions.counted.isEmpty {
             // The protocol has no room for a message's name.

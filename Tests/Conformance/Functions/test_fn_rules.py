@@ -4,7 +4,9 @@ import itertools
 import json
 import os
 import pickle
+import signal
 import subprocess
+import time
 import urllib.parse
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -16,7 +18,7 @@ import redis
 from quell_client import Client
 
 from api import Api, problem, visit
-from cluster import Cluster, Node, address, call, eventually, quell, split
+from cluster import Cluster, Node, address, call, eventually, outlast, quell, split
 from fn import CACHE, activation, admin, edit, fn, has_noted, printed
 from milter import MailServer, port_of
 from postfix_policy import ask as ask_postfix
@@ -554,6 +556,108 @@ def test_caps_and_previews(four: Cluster, tmp_path: Path) -> None:
     body = {"stream": "marketing", "addresses": one, "preview": True}
     for path, status in (("/v1/prepare", 400), ("/v1/check?signed", 422)):
         assert "preview" in problem(Api(four.node, key).send("POST", path, body), status)["detail"]
+
+
+SLOW = """export default {
+  check({ address: { local }, attributes }) {
+    for (let step = 0; step < 12000; step++);
+    if (local.startsWith("spam") || attributes.country === "DE") return { deny: "listed" };
+    if (local.startsWith("night")) return { notBefore: 4e12 };
+    return local.startsWith("capped") ? { atMost: 1 } : "allow";
+  },
+};"""
+SLOW_TERMS = """sees: [address, attributes]
+reasons: [listed]
+state: {lifetime: 24h}
+limits: {deadline_ms: 50}"""
+
+
+@pytest.mark.parametrize("is_cache", [False, True])
+def test_a_slow_rule_is_asked_in_pieces(four: Cluster, tmp_path: Path, is_cache: bool) -> None:
+    """Another tenant is served between the pieces, and each result belongs to its recipient."""
+    (acme, key), node = new_tenant(four), four.caches[0] if is_cache else four.node
+    deploy(four, rule(tmp_path, "check", SLOW, SLOW_TERMS), "--tenant", acme)
+    eventually(lambda: ask(four.node, key, [address("capped")]) == [ALLOW], "counting")
+    left, other = address(), Api(node)
+    Api(node, key).suppress(left)
+    ask(node, key, [address() for _ in range(8)])  # The node learns that the rule is slow.
+
+    def beside_checks(batch: Callable[[], list]) -> list:
+        """Repeats a batch if a check waited for half of it, which a busy machine can cause."""
+        for _ in range(10):
+            with ThreadPoolExecutor(1) as pool:
+                times, running = [time.monotonic()], pool.submit(batch)
+                while not running.done():
+                    other.check(left)
+                    times.append(time.monotonic())
+            if max(b - a for a, b in itertools.pairwise(times)) < (times[-1] - times[0]) / 2:
+                return running.result()
+        pytest.fail("another tenant's check waited for the batch")
+
+    def audience(size: int) -> list[str]:
+        """Ends with a recipient whose cap the batch itself has spent."""
+        words = itertools.cycle(("reader", "spam", "night", "capped", "reader"))
+        people = [address(word) for word in itertools.islice(words, size - 3)]
+        return [*people, "malformed", left, people[-1]]
+
+    def expected(size: int) -> list[str]:
+        capped = "unknown" if is_cache else "allow"
+        usual = ["allow", "deny", "later", capped, "allow"] * size
+        return [*usual[:size - 3], "deny", "deny", "unknown" if is_cache else "deny"]
+
+    def over_http(path: str, size: int) -> list[str]:
+        attributes = [{"country": "DE" if at == size - 7 else "FR"} for at in range(size)]
+        body = {"stream": "marketing", "topic": "news", "attributes": attributes}
+        results = beside_checks(lambda: Api(node, key).ok(
+            "POST", path, body | {"addresses": audience(size)})["results"])
+        assert results[-7]["rule_reason"] == results[-11]["rule_reason"] == "listed"
+        assert path == "/v1/check" or all(
+            ("url" in one) == (one["decision"] == "allow") for one in results)
+        results[-7] = {"decision": "allow"}
+        return ["later" if "not_before" in one else one["decision"] for one in results]
+
+    for path, size in (("/v1/check", 307), ("/v1/prepare", 127), ("/v1/prepare", 307)):
+        assert over_http(path, size) == expected(size)
+    with redis.Redis(*split(node.resp), password=key) as client:
+        found = beside_checks(
+            lambda: client.mget([f"after:marketing:news:{one}" for one in audience(307)]))
+    assert found == [{"allow": b"0", "later": b"4000000000"}.get(one) for one in expected(307)]
+
+
+def test_a_batch_that_outlasts_the_staleness_bound(
+        fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    """A voter and a cache node are frozen in their batches, and the first recipient opts out."""
+    cluster = fresh("--staleness-bound", "5s", nodes=3, caches=1)
+    cluster.finalize()
+    deploy(cluster, rule(tmp_path, "check", SLOW, SLOW_TERMS))
+    frozen, key = (cluster.caches[0], cluster.nodes[2]), cluster.api_key
+    people = [address(), address("spam"), *(address() for _ in range(998))]
+
+    def over_http(node: Node) -> bool:
+        body = {"stream": "marketing", "topic": "news", "addresses": people}
+        first = Api(node).ok("POST", "/v1/prepare", body)["results"][0]
+        return first["decision"] == "allow" or "url" in first
+
+    def over_resp(node: Node) -> bool:
+        with redis.Redis(*split(node.resp), password=key) as client:
+            return client.mget([f"allow:marketing:news:{one}" for one in people])[0] is not None
+
+    def have_begun(node: Node) -> bool:
+        return 'reason="listed"} 2\n' in call(node.admin, "GET", "/metrics").text
+
+    with ThreadPoolExecutor(4) as pool:
+        batches = []
+        for node in frozen:
+            eventually(lambda node=node: ask(node, key, people[:1]) == [ALLOW], "the rule")
+            batches += [pool.submit(send, node) for send in (over_http, over_resp)]
+            eventually(lambda node=node: have_begun(node) or batches[-1].done(), "both batches")
+            node.pause()
+        Api(cluster.node).suppress(people[0])
+        outlast(5.5)
+        unfinished = [batch for batch in batches if not batch.done()]
+        for node in frozen:
+            node.signal(signal.SIGCONT)
+        assert unfinished and not any(batch.result() for batch in unfinished)
 
 
 def test_piped_output_of_an_old_rule_is_unchanged(four: Cluster, tmp_path: Path) -> None:
