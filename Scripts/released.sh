@@ -17,6 +17,8 @@ release=${1:-$(tail -1 <<<"$releases")}
 tree=.build-released/$release
 
 [[ -e $tree/.git ]] || git clone --quiet --no-checkout . "$tree"
+# A release's tests look for the public test files beside their checkout.
+ln -sfn ../../shared .build-released/shared
 cd "$tree"
 git checkout --quiet --detach "${commits[$release]}"
 [[ -x .build/release/quell ]] || make build
