@@ -205,6 +205,9 @@ def test_redis_cluster(cluster, api, stack, tmp_path):
 
     for client in (first, second, replica):
         client.response_callbacks.clear()
+    # With equal epochs, Redis may give the moved slot back when it settles their order.
+    for epoch, client in enumerate((first, second, replica), 1):
+        ask(client, "set-config-epoch", epoch)
     ask(first, "addslotsrange", 0, 16_383)
     for client in (second, replica):
         for n in range(2):
