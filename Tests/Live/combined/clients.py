@@ -149,7 +149,7 @@ class Clients:
     def resubscribe(self):
         """An opt-out, its consent at another node, and sometimes a second opt-out."""
         mail, who = random.choice(self.sites.mails), address()
-        first = self.suppress(random.choice(self.sites.everyone), mail, who)
+        first = self.suppress(entrance := random.choice(self.sites.everyone), mail, who)
         if first.status != 200:
             return
         began, node = time.monotonic(), random.choice(self.sites.nodes)
@@ -160,5 +160,6 @@ class Clients:
         if random.random() < 0.5:
             if self.suppress(random.choice(self.sites.everyone), mail, who).status == 200:
                 self.judge.acknowledged(mail, [who])
-        elif answer.status == 200:
+        elif answer.status == 200 and entrance in self.sites.nodes:
+            # A cache node repeats a slow write at another voter, whose ID this consent lacks.
             self.judge.consented(mail, who)
