@@ -36,8 +36,13 @@ def test_allocations_per_message(fresh, tmp_path):
     assert 0 < fewest <= 4
 
 
+FLAGS = [(), MAIL, (*MAIL, "--public-url", "https://" + "h" * 290)]
+if RELEASED.exists() and released_format() < 3:
+    del FLAGS[1:]  # 0.1.0 has no mail domain
+
+
 @needs_released
-@pytest.mark.parametrize("flags", [(), MAIL, (*MAIL, "--public-url", "https://" + "h" * 290)])
+@pytest.mark.parametrize("flags", FLAGS)
 def test_the_same_bytes_as_a_release(fresh, flags):
     """With and without an external ID, a tag and the address: token versions 1 to 8."""
     cluster = fresh(*flags, program=RELEASED)
@@ -62,5 +67,7 @@ def test_the_same_bytes_as_a_release(fresh, flags):
         for program in (RELEASED, BINARY):
             node.stop()
             node.run(command=[str(program), *node.command[1:]])
-            made.append(responses())
-        assert made[0] == made[1]
+            made.append(list(itertools.chain(*responses())))
+        for old, new in zip(*made, strict=True):
+            # 0.1.0 may end a link in a character that mail programs cut off.
+            assert new == old or form < 3 and old["url"][-1] in "-_"
