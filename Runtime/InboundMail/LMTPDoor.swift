@@ -6,8 +6,8 @@
 //     451     not durable, not read, nobody knows: the mail server keeps the mail and comes again
 //     550     somebody wants to stop, and nothing proves who: the answer goes back to them
 //
-// That a seal is none of ours is said only by a node that has just heard from the voters: another
-// may lack its key or its tenant.
+// A node may lack a token's key or tenant. So it gives up on a token in a message only with a lease
+// that is newer than the message, and on a token in a recipient address only while in contact.
 //
 // Always strict, whatever the node's policy: a click comes once, a mail comes again by itself.
 
@@ -33,11 +33,15 @@ struct HandedMail {
     var replies: [LMTPReply?]
     /// The mark that each waits for.
     var keys: [MarkKey?]
+    /// For a provisional verdict, which needs a lease that is newer than the mail.
+    var leaseWait: LeaseWait
+    var isAwaitingLease: Bool = false
 
-    init(_ mail: LMTPMail, now: RunningTime) {
+    init(_ mail: LMTPMail, now: Instant) {
         self.mail = mail
         recipients = mail.recipients
-        deadline = Deadline(after: Limits.mailAnswerNanos, from: now)
+        deadline = Deadline(after: Limits.mailAnswerNanos, from: now.running)
+        leaseWait = LeaseWait(askedNanos: now.bootNanos)
         replies = Array(repeating: nil, count: recipients.count)
         keys = Array(repeating: nil, count: recipients.count)
     }
@@ -78,7 +82,7 @@ package final class InboundMailService: LMTPService {
         guard worker.catalog.isUsable else { return .later("this node has no keys yet") }
         let order = MailOrder(door: door, exchange: exchange, mail: mail, task: .read)
         guard desk.post(order) else { return .later("too many messages are waiting") }
-        letters[exchange] = HandedMail(mail, now: worker.now().running)
+        letters[exchange] = HandedMail(mail, now: worker.now())
         return nil
     }
 
@@ -119,8 +123,16 @@ package final class InboundMailService: LMTPService {
 
     /// Answers each recipient, or starts its write.
     private func act(on reading: MailReading, _ exchange: Exchange, isKept: Bool) {
-        for (part, recipient) in (letters[exchange]?.recipients ?? []).enumerated() {
-            var verdict = judge(reading, for: recipient)
+        guard let recipients = letters[exchange]?.recipients else { return }
+        let verdicts: [MailVerdict] = recipients.map { judge(reading, for: $0) }
+        let lease: LeaseWait.Outcome? =
+            verdicts.contains(where: \.isProvisional) && knowsAllKeys
+            ? letters[exchange]?.leaseWait.step(worker.lease, now: worker.clock.now) : nil
+        letters[exchange]?.isAwaitingLease = lease == .waiting
+        guard lease != .waiting else { return }
+        for (part, found) in verdicts.enumerated() {
+            var verdict: MailVerdict = found
+            if case .provisional(let confirmed) = found, lease == .current { verdict = confirmed }
             if verdict.outcome == .review, !isKept {
                 verdict = .later("the message cannot be stored for review")
             }
@@ -134,6 +146,7 @@ package final class InboundMailService: LMTPService {
             case .unproven(let why):
                 answer(exchange, part, LMTPReply(550, "5.7.1", "Quell: \(why)"))
             case .later(let why): answer(exchange, part, .later(why))
+            case .provisional: answer(exchange, part, .later(MailVerdict.behind))
             case .suppress(let record, let ref, let people, let label):
                 let key: MarkKey = record.key(of: people[0])
                 letters[exchange]?.keys[part] = key
@@ -156,6 +169,13 @@ package final class InboundMailService: LMTPService {
                     pending: .mailed
                 )
             }
+        }
+    }
+
+    /// Retries the mails that wait for a newer lease; none of them is of a kind that needs review.
+    package func resumeMails() {
+        for (exchange, mail) in letters where mail.isAwaitingLease {
+            if let reading = mail.reading { act(on: reading, exchange, isKept: false) }
         }
     }
 

@@ -24,6 +24,10 @@ enum MailVerdict {
     case review
     /// The mail server keeps it.
     case later(String)
+    /// Holds only if the node has all settings that existed when the mail arrived.
+    indirect case provisional(MailVerdict)
+
+    var isProvisional: Bool { if case .provisional = self { true } else { false } }
 
     static let behind = "this node cannot confirm that it has every link key"
 
@@ -40,13 +44,13 @@ enum MailVerdict {
         case .nothing: .nothing
         case .unproven: .unproven
         case .review: .review
-        case .later: nil
+        case .later, .provisional: nil
         }
     }
 }
 
 extension InboundMailService {
-    /// Whether what does not open here opens nowhere.
+    /// Whether the node has every link key, except perhaps those of the last 4 seconds.
     var knowsAllKeys: Bool {
         let moment = worker.now()
         return worker.isInContact
@@ -156,15 +160,16 @@ extension InboundMailService {
         case .failure(let mistake):
             // Nobody but an alias writes to such a mailbox: the mail waits until that is mended.
             if mailbox.contains(0x2f) || mailbox.contains(0x3d) { return .later(mistake.text) }
-            guard knowsAllKeys else { return .later(MailVerdict.behind) }
-            return .unproven("\(mistake.text); use the unsubscribe link of the message")
+            return .provisional(
+                .unproven("\(mistake.text); use the unsubscribe link of the message")
+            )
         }
     }
 
     /// This verdict, unless the mail quotes what a node that is not behind might open.
     private func unless(_ reading: MailReading, _ verdict: MailVerdict) -> MailVerdict {
         let quotesNothing = reading.links.isEmpty && reading.mailboxes.isEmpty
-        return quotesNothing || knowsAllKeys ? verdict : .later(MailVerdict.behind)
+        return quotesNothing ? verdict : .provisional(verdict)
     }
 
     private func suppress(

@@ -242,6 +242,7 @@ final class ServingLoop: Turn {
             worker.functions.vouched(lease)
             trim()
             resp.reviewTracked()
+            inbound.resumeMails()
             // The state may have reached what an export waits for.
             http.jobs.wakeWalks()
             relayed.jobs.wakeWalks()
@@ -352,6 +353,7 @@ final class ServingLoop: Turn {
         let running: RunningTime = worker.clock.now
         http.writes.refuseOverdue(now: running)
         http.checks.refuseUncounted(now: running)
+        inbound.resumeMails()
         inbound.refuseOverdueMails(now: running)
         http.forgetFinishedRequests()
         http.reviewRunningRequests()

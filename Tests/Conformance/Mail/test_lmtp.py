@@ -255,6 +255,25 @@ def test_a_node_that_lacks_a_key(fresh):
     assert reasons(late, person) == {("hard_bounce", "*", "*")}
 
 
+def test_a_node_that_was_just_cut_off(fresh, mailed):
+    """A link that it cannot open may belong to a tenant that is newer than its lease."""
+    made = fresh("--mail-domain", DOMAIN, nodes=3, caches=1)
+    unknown = link(mailed, address())["url"]
+    mails = [(complaint(f"List-Unsubscribe: <{unknown}>"), f"complaints@{DOMAIN}", ""),
+             (f"Subject: stop\n\n> {unknown}\n", f"reply@{DOMAIN}", address())]
+
+    def codes():
+        with ThreadPoolExecutor(4) as pool:
+            handed = [pool.submit(hand, node, text, to, sender=sender)
+                      for node in (made.node, made.caches[0]) for text, to, sender in mails]
+        return [one.result()[0] for one in handed]
+
+    eventually(lambda: codes() == [250, 550] * 2, "final responses")
+    for node in made.nodes[1:]:
+        node.kill()
+    assert codes() == [451] * 4
+
+
 def test_each_recipient_has_its_answer(mailed):
     """One mail to several: a mark for each that it is about."""
     people = [address(), address()]
