@@ -112,8 +112,10 @@ package final class CheckService {
         let place: KnownTenant.Place = (scope, streamClass)
         let hashed: HashedAddresses
         let rules: TenantFunctions? = functions.beginCheck(tenant.id)
-        let seesAddresses: Bool = rules?.seesAddresses ?? false
-        if let kept, kept.tenant === tenant, !seesAddresses {
+        let willPause: Bool = mayPause && addresses.count > rules?.pieceCount ?? .max
+        // A rule that sees addresses can be deployed during a pause.
+        let keepsAddresses: Bool = willPause || rules?.seesAddresses == true
+        if let kept, kept.tenant === tenant, !keepsAddresses {
             hashed = kept
             seen.truncate(to: 0)
         } else {
@@ -122,7 +124,7 @@ package final class CheckService {
                 of: tenant,
                 at: place,
                 needsProviders: needsProviders,
-                keepsAddresses: seesAddresses,
+                keepsAddresses: keepsAddresses,
                 in: &seen
             )
         }
@@ -160,7 +162,7 @@ package final class CheckService {
             var run = CheckRun(tenant: tenant.id, sender: sender, nowMillis: asked.wallMillis)
             run.isRecheck = context.isRecheck
             let position: Int = addresses.ranges.startIndex
-            if mayPause, queries.count > rules.pieceCount {
+            if willPause {
                 let pieces: RulePieces = RulePieces(
                     run: run,
                     queries: queries,

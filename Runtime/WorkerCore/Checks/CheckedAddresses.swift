@@ -1,10 +1,10 @@
-// The canonical addresses of a run of checks, kept only while a deployed function sees addresses.
+// The canonical addresses of a run of checks, kept only if a rule may ask for them.
 //
 // The function gets the same text that is hashed, so every spelling of a mailbox gets one verdict.
 
 import Address
 
-/// One address for each query of a run; empty if no function has asked for them.
+/// One address for each query of a run; empty if they are not kept.
 struct CheckedAddresses {
     private var bytes: [UInt8] = []
     private var ends: [Int] = []

@@ -120,6 +120,21 @@ extension CheckService {
         counting.checks.append(CountedChecks(answer: answer, queries: queries, allows: asked))
     }
 
+    /// Takes over a run whose rules named frequency caps, and replies when they are counted.
+    func waitsForCaps(
+        _ run: inout PreparedChecks,
+        of tenant: KnownTenant,
+        _ exchange: Exchange
+    ) -> Bool {
+        guard !functions.counted.isEmpty else { return false }
+        let kept: KeptChecks = KeptChecks(PreparedChecks(), functions.postponed)
+        swap(&kept.run, &run)
+        let allows: [CountedAllow] = functions.takeCounted()
+        // The protocol has no room for a message's name.
+        count(allows, of: kept.run.checks, tenant, message: nil, .resp(exchange, kept))
+        return true
+    }
+
     /// Asks all of a turn at once.
     package func askCounts() {
         guard !counting.checks.isEmpty else { return }

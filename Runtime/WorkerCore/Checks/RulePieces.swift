@@ -55,7 +55,7 @@ private final class PausedRun: Job {
     var isWaiting: Bool = false
     var lastTurn: UInt64 = 0
     var tenant: TenantID { pieces.run.tenant }
-    let kept: KeptChecks = KeptChecks(PreparedChecks(), [:])
+    var run: PreparedChecks = PreparedChecks()
     private var pieces: RulePieces
     private let principal: UInt64
     private var age: AllowAge
@@ -80,7 +80,7 @@ private final class PausedRun: Job {
 
     func step(on worker: WorkerContext) -> Bool {
         guard worker.resp?.awaits(exchange) == true else { return true }
-        guard let (_, owner) = checks.sender(principal, of: kept.run, exchange) else { return true }
+        guard let (_, owner) = checks.sender(principal, of: run, exchange) else { return true }
         guard checks.advance(&pieces) else { return false }
         var decisions: [Decision] = pieces.decisions
         if age.isTooOld(on: worker) {
@@ -89,17 +89,10 @@ private final class PausedRun: Job {
             }
             worker.functions.findings.groupCounted(decisions)
         }
-        kept.run.decisions = decisions
-        let counted: [CountedAllow] = worker.functions.takeCounted()
-        guard counted.isEmpty else {
-            kept.postponed = worker.functions.postponed
-            checks.count(counted, of: pieces.queries, owner, message: nil, .resp(exchange, kept))
-            return true
-        }
-        _ = worker.resp?.complete(exchange) {
-            self.checks.answer(&self.kept.run, self.asked, into: &$0)
-        }
-        swap(&kept.run, &checks.spareRun)
+        run.decisions = decisions
+        if checks.waitsForCaps(&run, of: owner, exchange) { return true }
+        _ = worker.resp?.complete(exchange) { self.checks.answer(&self.run, self.asked, into: &$0) }
+        swap(&run, &checks.spareRun)
         return true
     }
 }
@@ -141,7 +134,7 @@ extension CheckService {
             asked: now,
             checks: self
         )
-        swap(&paused.kept.run, &run)
+        swap(&paused.run, &run)
         swap(&run, &spareRun)
         pausedRuns[exchange] = paused
         return true

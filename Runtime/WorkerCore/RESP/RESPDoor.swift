@@ -136,7 +136,8 @@ package final class RESPCommands: RESPService {
         // address, 10 % of the time of a check.
         var run = PreparedChecks()
         swap(&run, &prepared)
-        let keepsAddresses: Bool = worker.functions.of(tenant.id).seesAddresses
+        // A rule that sees addresses can be deployed between two pieces of the run.
+        let keepsAddresses: Bool = !worker.functions.of(tenant.id).rules.isEmpty
         run.prepare(
             batch,
             bytes,
@@ -158,16 +159,7 @@ package final class RESPCommands: RESPService {
             return .later
         }
         checks.tighten(&run, by: key, now: asked)
-        if !worker.functions.counted.isEmpty {
-            // The protocol has no room for a message's name.
-            let queries = run.checks
-            let answer = CountedChecks.Answer.resp(
-                exchange,
-                KeptChecks(run, worker.functions.postponed)
-            )
-            checks.count(worker.functions.takeCounted(), of: queries, tenant, message: nil, answer)
-            return .later
-        }
+        if checks.waitsForCaps(&run, of: tenant, exchange) { return .later }
         checks.answer(&run, asked, into: &replies)
         swap(&run, &prepared)
         return .answered

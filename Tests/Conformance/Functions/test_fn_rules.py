@@ -624,6 +624,23 @@ def test_a_slow_rule_is_asked_in_pieces(four: Cluster, tmp_path: Path, is_cache:
     assert found == [{"allow": b"0", "later": b"4000000000"}.get(one) for one in expected(307)]
 
 
+def test_a_new_version_sees_the_addresses_of_a_running_batch(four: Cluster, tmp_path: Path) -> None:
+    """The old version sees no addresses, and is so slow that the batches outlast the deploy."""
+    acme, key = new_tenant(four)
+    slow = 'export default { check() { for (let i = 0; i < 12000; i++); return "allow"; } };'
+    deploy(four, rule(tmp_path, "check", slow, "limits: {deadline_ms: 50}"), "--tenant", acme)
+    ask(four.node, key, [address() for _ in range(8)])  # The node learns that the rule is slow.
+    newer = rule(tmp_path, "check", by_word(spam='"deny"'), "sees: [address]")
+    people = [address() for _ in range(2_000)]
+    body = {"stream": "marketing", "topic": "news", "addresses": people}
+    with ThreadPoolExecutor(2) as pool, redis.Redis(*split(four.node.resp), password=key) as client:
+        over_http = pool.submit(Api(four.node, key).ok, "POST", "/v1/check", body)
+        over_resp = pool.submit(client.mget, [f"after:marketing:news:{one}" for one in people])
+        deploy(four, newer, "--tenant", acme)
+        assert {one["decision"] for one in over_http.result()["results"]} == {"allow"}
+        assert set(over_resp.result()) == {b"0"}
+
+
 def test_a_batch_that_outlasts_the_staleness_bound(
         fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     """A voter and a cache node are frozen in their batches, and the first recipient opts out."""
