@@ -28,12 +28,16 @@ private enum Step: CaseIterable {
     case undo
     /// A consent that names all that is shown.
     case consent
+    /// The feed appends the record again, as it was before its latest change.
+    case repeated
 }
 
 /// The node, what it shows, and what its peers have.
 private struct World {
     var core: Core
     var shown = Mark()
+    var shownBefore = Mark()
+    var hasRefused = false
     var everywhere = Mark()
     /// Own stops, with the second in which each ends.
     var stops: [(dot: Dot, end: UInt64)] = []
@@ -57,13 +61,19 @@ private struct World {
     private mutating func take(_ event: Event) {
         var effects: [Effect] = []
         core.step(event, now: now, into: &effects)
+        carryOut(effects)
+    }
+
+    private mutating func carryOut(_ effects: [Effect]) {
         for effect in effects {
             switch effect {
             case .persist(let sequence, let change):
                 waiting.append(change)
                 last = sequence
                 if change.dot.origin == me { everywhere.merge(change.mark(0)) }
-            case .show(_, let change): shown.merge(change.mark(0))
+            case .show(_, let change):
+                shownBefore = shown
+                shown.merge(change.mark(0))
             default: break
             }
         }
@@ -91,11 +101,13 @@ private struct World {
         for old in stops where !everywhere.covers(old.dot) && old.end > end {
             wrong = "a stop ends sooner than one before it"
         }
+        let isAlone = !hasRefused && stops.allSatisfy { shown.covers($0.dot) }
         stops.append((stop.dot, end))
         if isOffered, stop.source == .page { offered.append(stop.dot) }
-        if !isOffered, stops.count == 1, stop.source == .page {
-            wrong = "a first click cannot be taken back"
+        if !isOffered, isAlone, stop.source == .page {
+            wrong = "the only click cannot be taken back"
         }
+        if isAlone, draft.mayEnd, end == End.never { wrong = "the only pause never ends" }
     }
 
     /// Does a step; false where it means nothing now.
@@ -119,6 +131,7 @@ private struct World {
             take(.committed(through: last))
         case .refused:
             guard !waiting.isEmpty else { return false }
+            hasRefused = true
             lost += waiting.filter { $0.dot.origin == me }
             let first = last - UInt64(waiting.count) + 1
             waiting = []
@@ -139,6 +152,11 @@ private struct World {
             let dots = shown.suppressions.map(\.dot)
             guard !dots.isEmpty else { return false }
             request(.consent(key, covers: dots, evidence: []))
+        case .repeated:
+            guard let dot = shownBefore.suppressions.first?.dot else { return false }
+            var effects: [Effect] = []
+            _ = core.repeatMark(key, shownBefore, for: dot, into: &effects)
+            carryOut(effects)
         }
         return true
     }

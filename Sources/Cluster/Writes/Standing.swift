@@ -85,7 +85,8 @@ extension Core {
         drafts.indices.filter { n in
             guard case .suppress(let key, _, _, _) = drafts[n] else { return false }
             if bugs.has(.undoCoversOlder) { return true }
-            return !isDamaged && !standing[n].isStopped && unshownEnd(of: key) == End.ofNothing
+            return !isDamaged && !standing[n].isStopped
+                && unshownEnd(of: key, standing[n]) == End.ofNothing
         }
     }
 
@@ -104,7 +105,7 @@ extension Core {
         after changes: [Change]
     ) -> UInt64 {
         if bugs.has(.pauseEndsStop) { return asked }
-        var end = max(asked, unshownEnd(of: key))
+        var end = max(asked, unshownEnd(of: key, standing))
         for change in changes { end = max(end, change.end(of: key, by: own)) }
         if let mark = standing.mark {
             for known in mark.suppressions where known.dot.origin == own {
@@ -126,9 +127,9 @@ extension Core {
     }
 
     /// When what this life wrote under a key, and no check can see yet, ends.
-    private func unshownEnd(of key: MarkKey) -> UInt64 {
+    private func unshownEnd(of key: MarkKey, _ standing: Standing) -> UInt64 {
         pending.reduce(bugs.has(.undoForgetsRefused) ? End.ofNothing : forgone.end(of: key)) {
-            max($0, $1.change.end(of: key, by: own))
+            max($0, $1.change.end(of: key, by: own, shown: standing.mark))
         }
     }
 }
@@ -159,7 +160,9 @@ struct Forgone: Sendable {
 
 extension Change {
     /// When what this says against a key by dots of an origin ends.
-    fileprivate func end(of key: MarkKey, by origin: Origin) -> UInt64 {
+    ///
+    /// The feed and repair append copies of a record, whose writes `shown` may have removed since.
+    fileprivate func end(of key: MarkKey, by origin: Origin, shown: Mark? = nil) -> UInt64 {
         switch body {
         case .suppress(let other, let suppression):
             return other == key && dot.origin == origin ? End.of(suppression) : End.ofNothing
@@ -171,7 +174,7 @@ extension Change {
             return isThere ? End.never : End.ofNothing
         case .merged(let merged):
             guard let (other, mark) = merged.mark, other == key else { return End.ofNothing }
-            return mark.end(by: origin)
+            return mark.end(by: origin, shown: shown)
         case .consent, .register, .holds, .own, .refs, .opaque: return End.ofNothing
         }
     }
@@ -179,9 +182,9 @@ extension Change {
 
 extension Mark {
     /// When the suppression of an origin ends.
-    fileprivate func end(by origin: Origin) -> UInt64 {
+    fileprivate func end(by origin: Origin, shown: Mark? = nil) -> UInt64 {
         suppressions.reduce(End.ofNothing) {
-            $1.dot.origin == origin ? max($0, End.of($1)) : $0
+            $1.dot.origin == origin && shown?.covers($1.dot) != true ? max($0, End.of($1)) : $0
         }
     }
 }
