@@ -69,5 +69,9 @@ def test_the_same_bytes_as_a_release(fresh, flags):
             node.run(command=[str(program), *node.command[1:]])
             made.append(list(itertools.chain(*responses())))
         for old, new in zip(*made, strict=True):
+            if form == 3:  # Since 0.3.0, the subject carries a token that has an external ID.
+                field = new["headers"]["List-Unsubscribe"]
+                subject = f"subject=u1.{new['token']}"
+                new["headers"]["List-Unsubscribe"] = field.replace(subject, "subject=unsubscribe")
             # 0.1.0 may end a link in a character that mail programs cut off.
             assert new == old or form < 3 and old["url"][-1] in "-_"
