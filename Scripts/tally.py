@@ -17,6 +17,7 @@ import xml.etree.ElementTree as ElementTree
 
 MESSAGE_LINES, MESSAGE_COLUMNS = 4, 400
 REASON_KINDS = ("corrected", "wording", "internals")
+MAY_PASS = "Depends on timing: "
 
 
 def read_expected(path: str) -> dict[str, str]:
@@ -92,7 +93,7 @@ def main(arguments):
     for title, reason in options.expected_failures.items():
         if title in all_seen:
             all_notes.append(f"EXPECTED {title} ({reason})")
-        else:
+        elif not reason.partition(": ")[2].startswith(MAY_PASS):
             totals[1] += 1
             all_notes.append(f"FAILED {title}: listed as an expected failure, but did not fail")
     for note in sorted(all_notes, key=lambda note: note.startswith("FAILED")):

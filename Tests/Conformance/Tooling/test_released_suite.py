@@ -53,12 +53,14 @@ def test_every_test_of_the_tree_runs(tmp_path: Path) -> None:
 @pytest.mark.parametrize("listed, runner, outcome, code, message", [
     (LISTED, "old:1", "<failure/>", 0, "1 passed, 0 failed"),
     (LISTED, "old:0", "", 1, "did not fail"),
+    (LISTED.replace("The", "Depends on timing: the"), "old:0", "", 0, "2 passed, 0 failed"),
     (LISTED, "old:0", "<skipped/>", 1, "did not fail"),
     (LISTED, "old:2", "<failure/>", 1, "exit status 2"),
     (LISTED, "new:1", "<failure/>", 1, "FAILED new a: b"),
     ("a: b\twording\t\n", "old:1", "<failure/>", 1, "list:1"),
     ("a: b\tflaky\tSometimes.\n", "old:1", "<failure/>", 1, "list:1"),
-], ids=["fails", "passes", "skipped", "interrupted", "other runner", "no reason", "unknown kind"])
+], ids=["fails", "passes", "may pass", "skipped", "interrupted", "other runner", "no reason",
+        "unknown kind"])
 def test_a_listed_test(
         tmp_path: Path, listed: str, runner: str, outcome: str, code: int, message: str) -> None:
     (tmp_path / "list").write_text(listed)
