@@ -102,6 +102,9 @@ import Testing
             #expect(isTaken && isCut == (shown.count < Int(change.dot.sequence)))
             #expect(shown.count == min(Int(change.dot.sequence), Limits.overlayHistoryCount))
         }
+        // The feed repeats a record whose write has had a row since the previous checkpoint.
+        let copy = Merged(.mark(key(1), changes[998].mark(0)), dots: [dot(998)])
+        changes.append(.note(.merged(copy)))
         for start in stride(from: 0, to: changes.count, by: 200) {
             let part = Array(changes[start...].prefix(200))
             try merge(part, from: UInt64(start + 1), opened, recorder)

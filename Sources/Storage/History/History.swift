@@ -191,7 +191,7 @@ extension Checkpoint {
                 if !all.contains(where: { $0.covers(last.dot) }) { continue }
             }
             one.write(into: &record)
-            try transaction.putIfAbsent(record, in: tables.history)
+            guard try transaction.putIfAbsent(record, in: tables.history) else { continue }
             kept.append(suppression)
             count += 1
         }
