@@ -140,7 +140,8 @@ module Quell
 
       def transmit(addresses, outcome, answer)
         copy = copy_for(addresses, answer)
-        @responses << @method.deliver!(copy)
+        # A delivery method may keep a message's data: Resend's keeps the headers, with the link.
+        @responses << @method.clone(freeze: false).deliver!(copy)
       rescue Error, *CONNECTION_ERRORS
         raise
       rescue StandardError => e
