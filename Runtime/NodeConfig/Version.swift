@@ -12,13 +12,22 @@ internal import Storage
 /// What this build is and what it understands.
 public enum Version {
     /// SemVer of the project.
-    public static let number = "0.5.0"
+    public static let number = "0.6.0"
     /// Format of both environments on disk; 1 to N are read.
     public static let disk = Int(Format.newest)
     /// Frames between nodes; 2 to N are spoken.
     public static let wire = Int(Message.newest)
     /// Functions' ABI.
     public static let abi = 1
+
+    /// Whether this program is unoptimised, as that of `make dev` is.
+    #if DEBUG
+        package static let isQuick: Bool = true
+    #else
+        package static let isQuick: Bool = false
+    #endif
+    /// What such a program adds to its version and its log.
+    package static let quickNote: StaticString = "quick build, not for production or benchmarks"
 }
 
 /// The formats of this process.

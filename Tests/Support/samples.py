@@ -13,7 +13,7 @@ from cluster import BINARY, ROOT, Cluster, eventually, free_block, quell
 SAMPLES = ROOT / "Tests" / "Released"
 CASES = [pytest.param(SAMPLES / f"{name}.tar.gz", id=name)
          for name in ("0.1.0-format1", "0.1.0-format2", "0.2.0-format3", "0.3.0-format4",
-                      "0.4.0-format5")]
+                      "0.4.0-format5", "0.5.0-format6")]
 # A sample with JavaScript makes each node compile the engine, for which a node allows 60 seconds.
 START_SECONDS = 120
 # The code that a sample's nodes compiled at their first start, by commit and path.
@@ -49,7 +49,7 @@ def unpack(archive, directory):
 
 
 @contextmanager
-def running(directory, told):
+def running(directory, told, env=None):
     """The three nodes of a sample."""
     cluster = Cluster(directory, base=described(directory, told), nodes=3)
     cluster.read()
@@ -57,7 +57,7 @@ def running(directory, told):
     for path, code in compiled.items():
         (directory / path).write_bytes(code)
     try:
-        start(cluster)
+        start(cluster, env)
         compiled.update({file.relative_to(directory): file.read_bytes()
                          for file in directory.glob("n?/functions/*.code")})
         yield cluster
@@ -77,10 +77,10 @@ def upgraded(name, directory):
         yield cluster, directory / "extra", told
 
 
-def start(cluster):
+def start(cluster, env=None):
     """Starts all nodes, which need each other."""
     for node in cluster.nodes:
-        node.run(wait=False)
+        node.run(env, wait=False)
         cluster.node_pids.add(node.pid)
     for node in cluster.nodes:
         eventually(lambda node=node: serves(node), f"{node.name} answers:\n{node.log_end()}",

@@ -7,6 +7,7 @@ Tests/Released/README.md describes the samples.
 import pytest
 
 from api import Api, call, one_click, visit
+from clock import clock_at
 from cluster import address, eventually
 from samples import CASES, accept, exported, forget_birth, running, start, unpack
 
@@ -18,9 +19,19 @@ CONSENTS = {
                 ("2026-12-28T09:31:16.278Z", "settings page")],
     "3de15da": [("2026-12-31T04:49:01.170Z", "double-opt-in"),
                 ("2026-12-31T04:49:08.323Z", "settings page")],
+    "538252a": [("2027-01-01T10:44:08.475Z", "double-opt-in"),
+                ("2027-01-01T10:44:30.757Z", "settings page")],
 }
 # The records of tenants that the sample's export does not cover, as that release counted them.
-OTHER_RECORDS = {"3de15da": 3}
+OTHER_RECORDS = {"3de15da": 3, "538252a": 3}
+# 2027-01-02: every sample has been written, and none of their pauses has ended.
+SAMPLE_DAY = 1_798_848_000
+
+
+@pytest.fixture
+def clock(tmp_path):
+    """The environment of nodes for which it is SAMPLE_DAY."""
+    return clock_at(SAMPLE_DAY, tmp_path)
 
 
 @pytest.fixture(params=CASES)
@@ -37,11 +48,11 @@ def consents(api, told):
         for consent in mark.get("consents", ())]
 
 
-def test_what_a_release_wrote_is_there(sample):
+def test_what_a_release_wrote_is_there(sample, clock):
     """Settings, marks, links and functions. Copied directories count as put back, so nobody is
     allowed before `quell recover accept`; whoever was denied is."""
     directory, told = sample
-    with running(directory, told) as cluster:
+    with running(directory, told, clock) as cluster:
         for node in cluster.nodes:
             answers(node, told)
         assert len(cluster.digests()) == 1
@@ -86,14 +97,14 @@ def denies(node, readers):
     return said == {"deny"}
 
 
-def test_finalize_moves_its_log_and_loses_nothing(sample):
+def test_finalize_moves_its_log_and_loses_nothing(sample, clock):
     """Until `quell upgrade finalize` the log stays where that release finds it. Afterwards it is
     written in segments, and what was taken before and after is there when all nodes are killed."""
     directory, told = sample
     for name in ("n1", "n2", "n3"):
         forget_birth(directory / name)
     has_segments = any(directory.glob("n1/*.log"))  # from 0.2.0 on
-    with running(directory, told) as cluster:
+    with running(directory, told, clock) as cluster:
         first, readers = cluster.nodes[0], [address() for _ in range(20)]
 
         def segments():
@@ -108,7 +119,7 @@ def test_finalize_moves_its_log_and_loses_nothing(sample):
             assert one_click(first, Api(first).token(reader)).status == 200
         for node in cluster.nodes:
             node.kill()
-        start(cluster)
+        start(cluster, clock)
         for node in cluster.nodes:
             eventually(lambda node=node: denies(node, readers), f"{node.name} denies all")
             eventually(lambda node=node: len(exported(Api(node), told))

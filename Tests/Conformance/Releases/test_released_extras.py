@@ -11,9 +11,10 @@ from cluster import Cluster, call, eventually, quell
 from dark import alive
 from feeds import changes
 from fn import deploy, fn
+from joining import joiner
 from samples import SAMPLES, accept, described, exported, unpack, upgraded
 
-NAMES = ["0.2.0-format3", "0.3.0-format4", "0.4.0-format5"]
+NAMES = ["0.2.0-format3", "0.3.0-format4", "0.4.0-format5", "0.5.0-format6"]
 
 
 @pytest.fixture(scope="module", params=NAMES)
@@ -64,6 +65,21 @@ def test_the_function_deploys_to_a_new_cluster(sample, fresh, form):
     function = told["function"]
     eventually(lambda: call(cluster.node.http, "GET", function["path"]).text == function["body"],
                "the function answers")
+
+
+def test_a_cache_node_delivers_the_outbox_of_its_release(tmp_path):
+    with upgraded("0.5.0-format6", tmp_path) as (cluster, extra, told):
+        asked, = told["outbox"]["checks"]
+        (reader, decision), = asked["decisions"].items()
+
+        def decisions():
+            return {Api(node).decision(reader, asked["stream"], asked["topic"])
+                    for node in cluster.nodes}
+
+        assert decisions() == {"allow"}
+        (extra / told["outbox"]["data"]).rename(tmp_path / "c1")
+        joiner(cluster, "c1", "z1", cluster.node.entry["peer"], flags=[("--holds", "cache")])
+        eventually(lambda: decisions() == {decision}, "every voter has the click")
 
 
 @pytest.mark.parametrize("name", NAMES)

@@ -1,4 +1,4 @@
-"""The data that formats 4 and 5 added keeps its meaning (Tests/Released/README.md)."""
+"""The data that formats 4 to 6 added keeps its meaning (Tests/Released/README.md)."""
 
 import time
 
@@ -10,7 +10,7 @@ from fn import admin, fn
 from samples import upgraded
 
 
-@pytest.fixture(scope="module", params=["0.3.0-format4", "0.4.0-format5"])
+@pytest.fixture(scope="module", params=["0.3.0-format4", "0.4.0-format5", "0.5.0-format6"])
 def sample(request, tmp_path_factory):
     with upgraded(request.param, tmp_path_factory.mktemp("released")) as made:
         yield made
