@@ -12,10 +12,7 @@ struct RuleTests {
     @Test("a stray import is flagged, whatever stands before it")
     func imports() {
         func wrong(_ text: String, at path: String) -> Int {
-            ImportTable.findings(
-                in: file(text, at: path),
-                functionFolders: ["unsubscribe"]
-            ).count
+            ImportTable.findings(in: file(text, at: path)).count
         }
         let pure = "Sources/Suppression/Mark.swift"
         #expect(wrong("import Foundation\n", at: pure) == 1)
@@ -28,6 +25,25 @@ struct RuleTests {
         #expect(wrong("import UnsubscribeFunction\n", at: "Runtime/Servers/HTTP.swift") == 1)
         #expect(wrong("import Suppression\n", at: "Functions/check/Check.swift") == 1)
         #expect(wrong("let a = 1\n", at: "Sources/Stray/A.swift") == 1)
+    }
+
+    @Test("a row that names a module of a higher layer is flagged")
+    func layers() {
+        let manifest: String = """
+
+            let layers = [
+                "High": ["Sources/A": "B"],
+                "Low": ["Sources/B": "C", "Sources/C": "A Glibc"],
+            ]
+            """
+        let found: [Finding] = ImportTable.upwardImports(in: ImportTable.rows(in: manifest))
+        #expect(found.map(\.problem) == ["C may not import A, above it"])
+    }
+
+    @Test("a path with percent escapes is flagged")
+    func paths() {
+        #expect(Rule.forms(file("let a = url.path()\n")).count == 1)
+        #expect(Rule.forms(file("let a = url.path(percentEncoded: false)\n")).isEmpty)
     }
 
     @Test("a long line is flagged one column past the limit")

@@ -33,6 +33,7 @@ enum Rule {
         (#"\bunowned\s*\(\s*unsafe\s*\)"#, "unowned", "`unowned(unsafe)` is banned"),
         (#"(?:^|[^.\w])Task(?:\.detached)?\s*\{"#, "Task", "`Task {` hops to a pool"),
         (#"@unchecked\s+Sendable"#, "@unchecked", "`@unchecked Sendable` is banned"),
+        (#"\.path\(\)"#, "path()", "`path()` escapes spaces; pass `percentEncoded: false`"),
     ]
 
     /// Forms that hide an error or a race; the two files where threads meet may say them.

@@ -22,12 +22,19 @@ struct TidyTests {
         #expect(production.contains { $0.path == "Sources/Suppression/Identity.swift" })
     }
 
-    @Test("modules import what the table of DESIGN section 3 allows")
+    @Test("modules import what the table in Package.swift allows")
     func imports() {
-        let folders = tree.files.filter { $0.isUnder("Functions") }
-            .compactMap { $0.path.split(separator: "/").dropFirst().first?.lowercased() }
-        for file in production {
-            expectNone(ImportTable.findings(in: file, functionFolders: Set(folders)))
+        for file in production { expectNone(ImportTable.findings(in: file)) }
+        expectNone(ImportTable.upwardImports(in: ImportTable.rows))
+    }
+
+    @Test("Docs/internals/architecture.md lists each module under its layer")
+    func layers() throws {
+        let page = try #require(tree.files.first { $0.path == "Docs/internals/architecture.md" })
+        let sections: [Substring] = page.text.split(separator: "\n### ")
+        for row in ImportTable.rows {
+            let section: Substring? = sections.first { $0.hasPrefix(row.layer.name + "\n") }
+            #expect(section?.contains("\n| `\(row.module)` |") == true, "\(row.module)")
         }
     }
 

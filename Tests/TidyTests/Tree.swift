@@ -74,7 +74,7 @@ struct Tree {
 
     init(root: URL) {
         var found: [SourceFile] = []
-        let walk = FileManager.default.enumerator(atPath: root.path())
+        let walk = FileManager.default.enumerator(atPath: root.path(percentEncoded: false))
         while let path = walk?.nextObject() as? String {
             let name = (path as NSString).lastPathComponent
             if name == ".git" || name.hasPrefix(".build") || name == ".quell"
@@ -84,7 +84,7 @@ struct Tree {
                 continue
             }
             guard endings(include: name),
-                let bytes = FileManager.default.contents(atPath: root.path() + "/" + path)
+                let bytes = FileManager.default.contents(atPath: root.path + "/" + path)
             else { continue }
             found.append(SourceFile(path: path, text: String(decoding: bytes, as: UTF8.self)))
         }
