@@ -27,6 +27,9 @@ static struct {
     unsigned in, in_capacity, out, out_capacity, arena_low, arena_high, arena_used, zero;
 } place;
 
+/* Abi.version of FunctionKit, whose modules have no object file that could export it. */
+__attribute__((export_name("quell_abi"))) int quell_abi(void) { return 1 << 16; }
+
 __attribute__((export_name("quell_io"))) int quell_io(void) {
     place.in = (unsigned)(size)window_in;
     place.in_capacity = IN_BYTES;

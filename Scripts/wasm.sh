@@ -18,17 +18,16 @@ flags="-target $target -enable-experimental-feature Embedded -enable-experimenta
     -wmo -Osize -parse-as-library -swift-version 6 -strict-memory-safety -warnings-as-errors
     -enable-upcoming-feature ExistentialAny -enable-upcoming-feature MemberImportVisibility
     -enable-upcoming-feature InternalImportsByDefault -Xfrontend -disable-stack-protector
-    -Xfrontend -disable-incremental-llvm-codegen
-    -file-prefix-map $root=. -I $out"
+    -Xfrontend -disable-incremental-llvm-codegen -I $out"
 
-# module NAME SOURCE...: compiles one module for the guests.
+# module NAME ARGUMENT...: compiles one module for the guests. The libraries need no object file:
+# Embedded Swift compiles what a guest uses into the guest's own.
 module() {
     module_name=$1
     shift
     # shellcheck disable=SC2086 — the flags are words on purpose
-    "$bin/swiftc" $flags -module-name "$module_name" \
-        -emit-module -emit-module-path "$out/$module_name.swiftmodule" \
-        -c "$@" -o "$out/$module_name.o"
+    "$bin/swiftc" $flags -file-prefix-map "$root=." -module-name "$module_name" \
+        -emit-module -emit-module-path "$out/$module_name.swiftmodule" "$@"
 }
 
 module Suppression $(printf '%s\n' Sources/Suppression/*.swift | LC_ALL=C sort)
@@ -55,13 +54,13 @@ limit() {
 
 for name in "$@"; do
     shim "$(limit request_bytes "$name" 17408)" "$(limit response_bytes "$name" 16384)"
-    module "Guest_$name" $(printf '%s\n' Functions/"$name"/Sources/*.swift | LC_ALL=C sort)
+    module "Guest_$name" -c -o "$out/Guest_$name.o" \
+        $(printf '%s\n' Functions/"$name"/Sources/*.swift | LC_ALL=C sort)
     pages=$(sed -n 's/^ *memory_pages: *\([0-9]*\).*/\1/p' "Functions/$name/function.yaml")
     memory=$((65536 * ${pages:?function.yaml names no memory_pages}))
     "$bin/wasm-ld" --no-entry --gc-sections --strip-all --stack-first -z stack-size=8192 \
         --initial-memory=$memory --max-memory=$memory --export-memory \
-        "$out/Guest_$name.o" "$out/FunctionKit.o" "$out/Suppression.o" "$out/shim.o" \
-        -o "$out/$name.wasm"
+        "$out/Guest_$name.o" "$out/shim.o" -o "$out/$name.wasm"
     bytes=$(wc -c <"$out/$name.wasm")
     limit=$(sed -n 's/^ *artifact_bytes: *\([0-9]*\).*/\1/p' "Functions/$name/function.yaml")
     echo "$name.wasm $bytes bytes (limit ${limit:?function.yaml names no artifact_bytes})"

@@ -44,7 +44,8 @@ enum CallCost {
         )
         guard let request = artifact.smoke.first?.request else { throw .smoke("is missing") }
         let settings = FunctionSettings(
-            program: URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().path(),
+            program: URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
+                .path(percentEncoded: false),
             engineOverride: library.path,
             modules: nil,
             cache: cache,

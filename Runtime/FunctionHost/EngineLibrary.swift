@@ -72,7 +72,7 @@ public struct EngineLibrary: Sendable {
             own.appending(path: folder), above.appending(path: folder),
             above.deletingLastPathComponent().appending(path: folder),
             above.appending(path: "lib/quell").appending(path: folder),
-        ].map { $0.path() }
+        ].map { $0.path(percentEncoded: false) }
     }
 
     private init?(existing path: String) {

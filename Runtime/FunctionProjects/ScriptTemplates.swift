@@ -52,8 +52,7 @@ package enum ScriptTemplates {
 
     /// A copy of an example; only kinds `http` and `forward` can take another name.
     package static func example(_ example: String, as name: String) throws(Failure) -> Contents {
-        let shim = try FunctionKitSources.find().shim
-        let folder = URL(filePath: shim).deletingLastPathComponent().path() + "examples/" + example
+        let folder = try FunctionKitSources.find().shippedFolder + "examples/" + example
         guard let paths = FileManager.default.subpaths(atPath: folder) else {
             throw Failure(.configuration, "\(folder): cannot be read; install Quell again")
         }

@@ -23,8 +23,7 @@ extension PackedFunction {
         as newName: String?,
         deployerKey: [UInt8]
     ) throws(Failure) -> PackedFunction {
-        let shim: String = try FunctionKitSources.find().shim
-        let folder: String = URL(filePath: shim).deletingLastPathComponent().path() + name
+        let folder: String = try FunctionKitSources.find().shippedFolder + name
         let program: String = try FunctionKitSources.program()
         let paths: [String] = EngineLibrary.places(beside: program, folder: "functions").map {
             "\($0)/\(name).wasm"

@@ -18,6 +18,11 @@ package struct FunctionKitSources {
     package let functionKit: String
     let shim: String
 
+    /// The folder of the shipped functions, which are beside the shim. It ends with a slash.
+    var shippedFolder: String {
+        URL(filePath: shim).deletingLastPathComponent().path(percentEncoded: false)
+    }
+
     /// QUELL_FUNCTION_KIT, else beside the binary, else the tree that it was built in.
     package static func find() throws(Failure) -> FunctionKitSources {
         let files = FileManager.default
@@ -32,13 +37,13 @@ package struct FunctionKitSources {
         }
         var folder = try URL(filePath: program()).deletingLastPathComponent()
         for place in ["kit", "../share/quell/kit"] {
-            let path = folder.appending(path: place).standardizedFileURL.path()
+            let path = folder.appending(path: place).standardizedFileURL.path(percentEncoded: false)
             if let found = FunctionKitSources(kit: path) { return found }
         }
         // .build/x86_64-unknown-linux-gnu/release/quell: the tree is three folders up.
         for _ in 0..<5 {
             folder = folder.deletingLastPathComponent()
-            let path = folder.path()
+            let path = folder.path(percentEncoded: false)
             let found = FunctionKitSources(
                 suppression: path + "Sources/Suppression",
                 functionKit: path + "Sources/FunctionKit",
@@ -79,8 +84,7 @@ package struct FunctionKitSources {
         as name: String
     ) throws(Failure) -> [(path: String, text: String)] {
         let names = ["cap", "check", "preferences", "unsubscribe", "webhook"]
-        // They lie beside the shim, here as in the source tree.
-        let folder = URL(filePath: shim).deletingLastPathComponent().path() + model
+        let folder = shippedFolder + model
         guard names.contains(model), let paths = FileManager.default.subpaths(atPath: folder) else {
             let all = (names + ScriptTemplates.examples).joined(separator: ", ")
             throw Failure(.usage, "\(model): choose one of \(all)")
@@ -142,7 +146,8 @@ package struct Toolchain {
             FileManager.default.isExecutableFile(atPath: $0)
         }
         return found.map {
-            URL(filePath: $0).resolvingSymlinksInPath().deletingLastPathComponent().path()
+            URL(filePath: $0).resolvingSymlinksInPath().deletingLastPathComponent()
+                .path(percentEncoded: false)
         }
     }
 
@@ -195,7 +200,8 @@ package struct Toolchain {
         try Toolchain.make(out)
         let inputs = try swiftFiles(sources) + EmbeddedFiles.generate(from: sources, into: out)
         let guest = "Guest_" + name.map { $0 == "-" ? "_" : "\($0)" }.joined()
-        try compile(guest, inputs, kit: kit, into: out, from: folder)
+        let object: [String] = ["-c", "-o", "\(out)/\(guest).o"]
+        try compile(guest, object + inputs, kit: kit, into: out, from: folder)
         let shim = try builtShim(windows, kit: kit, into: out)
         let wasm = "\(out)/\(name).wasm"
         // Twice the same module, once without its names.
@@ -205,8 +211,7 @@ package struct Toolchain {
                     "--no-entry", "--gc-sections", "--stack-first", "-z",
                     "stack-size=\(stackBytes)", "--initial-memory=\(pages * 65_536)",
                     "--max-memory=\(pages * 65_536)", "--export-memory",
-                    "\(out)/\(guest).o", "\(kit)/FunctionKit.o", "\(kit)/Suppression.o",
-                    shim,
+                    "\(out)/\(guest).o", shim,
                 ] + unicodeTables + ["-o", path] + names
             do throws(Failure) {
                 try run("wasm-ld", words)
@@ -254,6 +259,11 @@ package struct Toolchain {
         if FileManager.default.fileExists(atPath: place) { return place }
         let beside = "\(place).\(getpid())"
         try Toolchain.make(beside)
+        if isatty(STDERR_FILENO) == 1 {
+            let note: String = "Compiling FunctionKit; later builds of Swift functions reuse it\n"
+            FileHandle.standardError.write(Data(note.utf8))
+        }
+        // No object files: Embedded Swift compiles what a function uses into the function's own.
         for (name, folder) in [("Suppression", kit.suppression), ("FunctionKit", kit.functionKit)] {
             try compile(
                 name,
@@ -316,7 +326,7 @@ package struct Toolchain {
 
     /// Names what the kit is built from: the toolchain, and every file by size and time.
     private func stamp() throws(Failure) -> String {
-        var lines = [bin, "with names"]
+        var lines = [bin, "without objects"]
         let files = try swiftFiles(kit.suppression) + (try swiftFiles(kit.functionKit))
         for path in files + [kit.shim] {
             do {
@@ -354,8 +364,8 @@ package struct Toolchain {
                 // Or names of files begin with the folder in which somebody typed the command.
                 "-g", "-file-prefix-map", "\(folder)=\(place)", "-file-compilation-dir", "/",
                 "-I", kit, "-module-name", module,
-                "-emit-module", "-emit-module-path", "\(objects)/\(module).swiftmodule", "-c",
-            ] + inputs + ["-o", "\(objects)/\(module).o"]
+                "-emit-module", "-emit-module-path", "\(objects)/\(module).swiftmodule",
+            ] + inputs
         )
     }
 

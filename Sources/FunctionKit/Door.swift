@@ -13,11 +13,6 @@
     @_extern(c, "quell_arena_reset")
     private func resetArena()
 
-    /// The ABI that this guest speaks.
-    @_expose(wasm, "quell_abi")
-    @_cdecl("quell_abi")
-    public func abi() -> Int32 { Abi.version }
-
     /// What stands between the window and a handler.
     public enum Door {
         /// Answers a request to /f/NAME/ of `length` bytes in the window.

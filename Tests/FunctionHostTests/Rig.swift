@@ -14,7 +14,7 @@ enum Rig {
         .deletingLastPathComponent().deletingLastPathComponent()
     /// Beside the test runner lies the program that it was built with.
     static let program = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
-        .deletingLastPathComponent().appending(path: "quell").path()
+        .deletingLastPathComponent().appending(path: "quell").path(percentEncoded: false)
     private static let made = Result { () throws(LoadError) in
         guard let library = EngineLibrary.find(executable: program, override: nil) else {
             throw .engine("no engine; run Scripts/setup.sh")

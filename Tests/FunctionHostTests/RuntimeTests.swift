@@ -13,7 +13,7 @@ import Testing
         FunctionSettings(
             program: Rig.program,
             engineOverride: engine,
-            modules: Rig.root.path() + ".build/functions",
+            modules: Rig.root.path(percentEncoded: false) + ".build/functions",
             cache: folder,
             cacheKey: [UInt8](repeating: 7, count: 32),
             loops: 1

@@ -24,7 +24,7 @@ import UnsubscribeFunction
     func fixtures(spec: FunctionSpec, isolation: Isolation) throws {
         let guest = try guest(spec.under(isolation))
         let folder = Rig.root.appending(path: "Functions/\(spec.name)/fixtures")
-        let files = try FileManager.default.contentsOfDirectory(atPath: folder.path())
+        let files = try FileManager.default.contentsOfDirectory(atPath: folder.path)
             .filter { $0.hasSuffix(".req") }
         #expect(files.count >= (spec.kind == .check ? 1 : 7))
         var response: [UInt8] = []

@@ -10,7 +10,7 @@ import Testing
 
     private func seeds(of target: FuzzTarget) throws -> [(name: String, bytes: [UInt8])] {
         let folder = Self.folder.appending(path: target.name)
-        return try FileManager.default.contentsOfDirectory(atPath: folder.path()).sorted()
+        return try FileManager.default.contentsOfDirectory(atPath: folder.path).sorted()
             .map { ($0, [UInt8](try Data(contentsOf: folder.appending(path: $0)))) }
     }
 

@@ -28,7 +28,7 @@ import Token
     @Test("one that is given up between two pieces is freed, and the process lives")
     func givenUp() throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
-            .path()
+            .path(percentEncoded: false)
         let key = SketchKey(k0: 1, k1: 2)
         let store = try Store.open(directory: directory) { _ in }.store
         store.adopt(key)

@@ -35,7 +35,7 @@ import Testing
     /// A shelf in a folder of its own.
     private func shelf() -> FunctionShelf {
         let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
-        return FunctionShelf(folder: folder.path())
+        return FunctionShelf(folder: folder.path(percentEncoded: false))
     }
 
     @Test("what a peer sends under another's name is spoiled, and not kept")

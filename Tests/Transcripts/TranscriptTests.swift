@@ -35,7 +35,7 @@ private let folder = URL(filePath: #filePath).deletingLastPathComponent()
 
     @Test("every story is played")
     func all() throws {
-        let files = try FileManager.default.contentsOfDirectory(atPath: folder.path())
+        let files = try FileManager.default.contentsOfDirectory(atPath: folder.path)
         #expect(
             files.sorted() == [
                 "acknowledgment.txt", "join.txt", "lease.txt", "pull.txt", "registers.txt",

@@ -5,6 +5,7 @@ import fcntl
 import json
 import os
 import re
+import shlex
 import signal
 import socket
 import stat
@@ -218,7 +219,8 @@ def test_foreground(tmp_path):
             assert process.poll() is None, log.read_text()
             text = log.read_text()
             link = re.search(r"http://127\.0\.0\.1:\d+/u/[A-Za-z0-9_-]{68,110}", text)
-            command = re.search(rf"^\W*({re.escape(str(BINARY))} \w.*)$", text, re.MULTILINE)
+            program = re.escape(shlex.quote(str(BINARY)))
+            command = re.search(rf"^ *({program} \w.*)$", text, re.MULTILINE)
             return link and command and (link.group(), command.group(1))
         link, command = eventually(printed, "a link and a command in the output")
         console, key = eventually(lambda: re.search(

@@ -321,17 +321,19 @@ struct DevCluster {
         } catch {
             print("(no link could be made: \(error))\n")
         }
-        let options = "--stream marketing --topic news --cluster \(clusterPath)"
+        let cluster: String = Terminal.shellWord(clusterPath)
+        let options = "--stream marketing --topic news --cluster \(cluster)"
         print(
             Terminal.words(
                 "Check her address before and after she unsubscribes:",
                 piped: "Ask whether news may be sent to her, before and after:"
             )
         )
-        print("  \(quell) check ada@example.com \(options)\n")
+        print("  \(Terminal.shellWord(quell)) check ada@example.com \(options)\n")
         if let authority = file.caFile {
             print("Other clients must trust \(authority):")
-            print("  curl --cacert \(authority) \(file.url(node.http))/readyz\n")
+            let word: String = Terminal.shellWord(authority)
+            print("  curl --cacert \(word) \(file.url(node.http))/readyz\n")
         }
         if !isMailReady, file.caFile == nil {
             print(

@@ -244,7 +244,7 @@ struct FnBegin: ParsableCommand {
     }
 
     private func write(_ path: String, _ text: String) throws(Failure) {
-        let folder = URL(filePath: path).deletingLastPathComponent().path()
+        let folder = URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false)
         do {
             try FileManager.default.createDirectory(
                 atPath: folder,

@@ -36,7 +36,7 @@ struct DeployOptions: ParsableArguments {
         let path =
             deployerKey ?? named
             ?? URL(filePath: target.clusterPath).deletingLastPathComponent()
-            .appending(path: "keys/deployer.key").path()
+            .appending(path: "keys/deployer.key").path(percentEncoded: false)
         let place = deployerKey == nil && named != nil ? variable : "--deployer-key"
         let text = try Given.keyFile(path, in: place)
         guard FunctionProject.publicKey(of: text) != nil else {
