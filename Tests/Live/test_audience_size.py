@@ -7,7 +7,7 @@ import pytest
 from api import Api
 from cluster import DEADLINE, eventually, quell
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.slow]
 
 
 def people(numbers):

@@ -1,6 +1,6 @@
 """Single flipped bits in state.mdb: no wrong allow, and each flip has a known outcome.
 
-`make live` flips 300 bits, `make test` 12. Two of three are aimed at the key or value of a
+`make live` flips 300 bits, the release check 12. Two of three are aimed at the key or value of a
 suppression record, the others anywhere in the file; half are flipped while the node runs.
 """
 
@@ -16,7 +16,7 @@ from corruption import flip_bit, rows
 from planted import fill, linked, repair_at
 from under_load import written_to
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.slow]
 
 # What a node's last lines say when it gives up, and what /readyz says when it fails closed.
 EXIT_MESSAGES = ("set the directory aside", "set the data directory aside", "quell: ")
@@ -52,7 +52,7 @@ def settled(node, people):
             return None  # it is starting or exiting
         return "fails closed" if any(words in why for words in CLOSED_MESSAGES) else None
     found = []
-    eventually(lambda: found.append(state()) or found[-1], "an outcome")
+    eventually(lambda: found.append(state()) or found[-1], "an outcome", every=0.05)
     return found[-1]
 
 

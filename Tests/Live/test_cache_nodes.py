@@ -16,7 +16,7 @@ from cluster import address, anonymous_bytes, eventually
 from joining import joiner
 from planted import fill
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.slow]
 SET = "marketing:news"
 
 

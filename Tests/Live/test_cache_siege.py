@@ -14,12 +14,16 @@ import signal
 import threading
 import time
 
+import pytest
+
 from api import Api
 from clients import Connection
 from cluster import eventually, outlast
 from joining import joiner
 from load import one_click_bytes
 from relay import Wire
+
+pytestmark = pytest.mark.slow
 
 BOUND = 5
 STILL = BOUND + 0.5

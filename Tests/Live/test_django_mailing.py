@@ -11,7 +11,7 @@ from cluster import background
 from installing import environment, examples, installed, with_django
 from sending import Mailing, Sink, assert_lint_passes, sending_cluster
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.slow]
 
 SETTING, _, _, RETRY_LOOP, *_ = examples("django.md")
 # Short timeouts, so that the loss of the majority makes the backend raise.

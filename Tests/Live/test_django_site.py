@@ -19,7 +19,7 @@ from pathlib import Path
 import pytest
 
 from api import Api
-from cluster import ROOT, background, eventually
+from cluster import DEADLINE, ROOT, background, eventually
 from installing import environment, examples, libraries, run
 from pretender import Pretender, reply
 from sending import Sink, sending_cluster
@@ -95,7 +95,8 @@ class Site:
         order = {"function": function, "arguments": arguments, "retries": retries,
                  "settings": self.settings(mode, queue, delivery, quell)}
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-            f"http://127.0.0.1:{self.port}/run/{server}", json.dumps(order).encode(), 300).close()
+            f"http://127.0.0.1:{self.port}/run/{server}", json.dumps(order).encode(),
+            DEADLINE).close()
         file = self.folder / "result"
         eventually(file.exists, "the site's result")
         result = json.loads(file.read_text())
@@ -154,7 +155,7 @@ def site(env, tmp_path_factory):
             process = stack.enter_context(background(
                 [sys.executable, "-m", *command.split()], env={**env, "HOME": str(folder)},
                 cwd=folder, pass_fds=[listener.fileno()]))
-            stack.callback(process.wait, 120)
+            stack.callback(process.wait, DEADLINE)
             stack.callback(process.terminate)
         start(f"gunicorn -k gevent -t 0 -b fd://{listener.fileno()} django_site")
         assert "raised" not in made.run("install", {}, {}, mode="without")
@@ -170,6 +171,7 @@ def summary(result):
     return f"{len(result['sent'])}/{len(result['read'])} {outcome}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delivery", CASES_BY_DELIVERY)
 @pytest.mark.parametrize("queue", QUEUES)
 def test_only_suppressed_recipients_copies_and_links_differ(site, queue, delivery, full, figure):
@@ -235,6 +237,7 @@ def test_bad_messages_do_not_block_a_queue(site, queue):
     assert readers(result) == [BOB] and result["left"] == len(wrong)
 
 
+@pytest.mark.slow
 def test_resets_arrive_and_newsletters_do_not_while_all_nodes_are_stopped(
         site, tmp_path, full, figure):
     count = 100 if full else 10

@@ -26,7 +26,7 @@ import redis
 
 import kafka
 from api import Api
-from cluster import BINARY, Cluster, eventually, free_block, split
+from cluster import BINARY, DEADLINE, Cluster, eventually, free_block, split
 
 SECONDS = int(os.environ.get("QUELL_SECONDS", "10"))
 RATE = int(os.environ.get("QUELL_RATE", "1000"))
@@ -36,7 +36,7 @@ CONNECTIONS = 200
 CLICK = (b"POST /u/%b HTTP/1.1\r\nHost: quell\r\nContent-Length: 26\r\n"
          b"Content-Type: application/x-www-form-urlencoded\r\n\r\nList-Unsubscribe=One-Click")
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.slow]
 
 
 def note(file, ref):
@@ -251,7 +251,7 @@ def test_followers_miss_nothing(tmp_path):
             process.start()
             stack.callback(process.join)
             stack.callback(process.kill)
-            assert ready.wait(30), work
+            assert ready.wait(DEADLINE), work
             return process
 
         def forward(to, *flags):
@@ -320,7 +320,7 @@ def test_followers_miss_nothing(tmp_path):
         missed = {}
         for name, log in logs.items():
             with contextlib.suppress(AssertionError):
-                eventually(lambda log=log: len(times(log)) >= len(durable), name, 60, every=1)
+                eventually(lambda log=log: len(times(log)) >= len(durable), name, DEADLINE, every=1)
             heard = times(log)
             missed[name] = len(durable.keys() - heard.keys())
             waits = [max(heard[ref] - at, 0) for ref, at in durable.items() if ref in heard]

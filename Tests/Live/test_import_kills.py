@@ -4,8 +4,12 @@ import random
 import subprocess
 import time
 
+import pytest
+
 from api import Api
 from cluster import BINARY, eventually, quell
+
+pytestmark = pytest.mark.slow
 
 
 def flags(cluster):

@@ -8,6 +8,8 @@ import contextlib
 import socket
 import time
 
+import pytest
+
 from api import Api
 from checker import ANSWERED
 from clients import Crowd, People
@@ -16,6 +18,8 @@ from joining import asked, joiner
 from history import now
 from outcome import BOUND, checked
 from planted import fill
+
+pytestmark = pytest.mark.slow
 
 CLICKS, CHECKS = 8, 5
 # Bytes of a mark that one opt-out made, key and value: what a joiner must get at the very least.

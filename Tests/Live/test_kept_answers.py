@@ -13,7 +13,7 @@ from api import Api
 from cluster import address, eventually
 from resp_clients import Asker
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.slow]
 
 
 def kept(asker):

@@ -11,7 +11,7 @@ from cluster import DEADLINE, address, eventually
 from load import one_click_bytes
 from under_load import denied, kept, recovered, resp
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.slow]
 PEOPLE = 20_000
 
 
@@ -96,7 +96,7 @@ def test_burst(fresh, full, tmp_path, figure):
     process = torrent.start(
         tmp_path, "burst", cluster.nodes, requests, rate=10 * sustained, connections=600,
         window=256 if full else 64, seconds=seconds)
-    eventually(process.over.exists, "the burst is over", seconds + DEADLINE)
+    eventually(process.over.exists, "the burst is over", seconds + DEADLINE, every=0.05)
     share, back, afters = recovered(cluster, tmp_path, requests, 0.5 * sustained)
     burst = torrent.finish(process)
     figure(

@@ -18,6 +18,8 @@ from crm import CRM, Contact
 from provider_lists import ProviderList, Repairer, resubscribe
 from subscriber import run
 
+pytestmark = pytest.mark.slow
+
 POSTMARK = {"RecordType": "SubscriptionChange", "SuppressSending": True, "MessageStream": "news",
             "SuppressionReason": "ManualSuppression"}
 OPT_OUTS = {"sendgrid": {"event": "group_unsubscribe", "asm_group_id": 42},
@@ -170,7 +172,7 @@ def test_the_cost_of_a_round(fresh, tmp_path, full, figure):
                          env=forwarder.env, timeout=6 * DEADLINE)
             assert done.returncode == 0, done
             with forwarder:
-                forwarder.rounds(1, 3_600 if full else 90)
+                forwarder.rounds(1, 3_600 if full else DEADLINE)
                 began, mock.requests = time.monotonic() + 2, []
                 last = forwarder.rounds(1, 1_800)
                 seconds, requests = time.monotonic() - began, len(mock.requests)

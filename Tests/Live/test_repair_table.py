@@ -1,6 +1,6 @@
 """DESIGN 7's targets with real processes: bytes, round trips and seconds by number of differences.
 
-`make live` takes 1 M marks and up to 1 M differences; `make test` a hundredth of both. The same
+`make live` takes 1 M marks and up to 1 M differences; others a hundredth of both. The same
 steps stand under load: 1,000 opt-outs a second go on at the other two nodes, each of somebody else,
 so that what was planted stays what it is. Two frozen copies of nodes that are written to then
 differ by what is on its way as well; it is counted, and nothing else may be.
@@ -16,6 +16,8 @@ from cluster import address, eventually
 from load import one_click_bytes
 from planted import delete, fill, linked, marks_of, put, repair_at
 from under_load import ALONE, written_to
+
+pytestmark = pytest.mark.slow
 
 # Four to find and send the records, and one for the cut.
 TRIPS = 5

@@ -20,6 +20,8 @@ from dark import admin, alive, why_unready
 from disks import Disk, run
 from samples import CASES, running, unpack
 
+pytestmark = pytest.mark.slow
+
 SHORT = {"QUELL_DARK_AFTER": "5s"}
 IS_FULL = os.environ.get("QUELL_LIVE") == "full"
 PATIENCE = 3 * DEADLINE if IS_FULL else DEADLINE
@@ -158,7 +160,6 @@ def test_one_disk_is_lost(drill, figure):
     drill.end(figure)
 
 
-@pytest.mark.skipif(not IS_FULL, reason="waits 15 s for the lost ones: QUELL_LIVE=full")
 def test_two_disks_are_lost(drill, figure):
     """The third goes on. `dark_after` is 5 s here, where an operator waits for ten minutes."""
     first = drill.nodes[0]

@@ -17,7 +17,7 @@ from guide import TOOLS, Program, cases, compiled, lack, selected, source
 
 CLIENTS = [*TOOLS, "python with cache", "swift with cache"]
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.slow]
 
 
 class Sender(threading.Thread):

@@ -86,7 +86,8 @@ def assigned(example):
     return names
 
 
-@pytest.fixture(scope="module", params=[5, 6], ids=["django5", "django6"])
+@pytest.fixture(scope="module", params=[pytest.param(5, marks=pytest.mark.slow), 6],
+                ids=["django5", "django6"])
 def running(request, own, site):
     with started(request.param, own, site, lambda sink: {
             **assigned(SETTING), "EMAIL_HOST": "127.0.0.1", "EMAIL_PORT": sink.port}) as shop:

@@ -14,7 +14,7 @@ from guide import example
 from node_package import ENV, Project, needs_node
 from sending import Mailing, Sink, sending_cluster
 
-pytestmark = [pytest.mark.integration, pytest.mark.alone, needs_node]
+pytestmark = [pytest.mark.integration, pytest.mark.alone, needs_node, pytest.mark.slow]
 
 
 def test_a_campaign_through_nodemailer(tmp_path: Path) -> None:

@@ -168,8 +168,11 @@ def test_a_bad_listing_changes_nothing(fresh, tmp_path):
             doctor_says(one, "does not complete its repair rounds")
             api.suppress(CY)
             lists(mock, ADA, BOB, CY)
-            mock.intercept = lambda *_: None
+            # The listing is good again, and a rate limit only delays the deletion.
+            refusals = [(429, {})]
+            mock.intercept = lambda method, _: method == "DELETE" and refusals and refusals.pop()
             lists(mock, ADA, CY)
+            assert not refusals
 
 
 def test_stored_addresses_replace_the_file(fresh, tmp_path):
