@@ -7,7 +7,7 @@ import pathlib
 import queue
 import threading
 
-from cluster import eventually
+from cluster import DEADLINE, eventually
 
 SEIZE, INTERRUPT, DETACH = 0x4206, 0x4207, 17
 WALL = 0x40000000
@@ -49,18 +49,18 @@ def stalled(pid, name):
             _ptrace(INTERRUPT, thread)
             os.waitpid(thread, WALL)
             told.put(None)
-            done.wait(120)
+            done.wait(DEADLINE)
             _ptrace(DETACH, thread)
         except OSError as error:
             told.put(error)
 
     tracer = threading.Thread(target=trace, daemon=True)
     tracer.start()
-    error = told.get(timeout=10)
+    error = told.get(timeout=DEADLINE)
     if error:
         raise error
     try:
         yield
     finally:
         done.set()
-        tracer.join(10)
+        tracer.join(DEADLINE)

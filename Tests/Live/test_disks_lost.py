@@ -135,8 +135,8 @@ def test_wiped_with_its_receipt_in_flight(networked, figure):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         begun = time.monotonic()
         answering = pool.submit(one_click, second, token)
-        eventually(lambda: decision(first, reader) == "deny", "the write on n1")
-        eventually(lambda: receipts() > before, "its receipt on the way")
+        eventually(lambda: decision(first, reader) == "deny", "the write on n1", every=0.01)
+        eventually(lambda: receipts() > before, "its receipt on the way", every=0.01)
         first.kill()
         wipe(first)
         wiped = time.monotonic() - begun

@@ -84,7 +84,7 @@ class Ends:
         else:
             self.open()
         for end in (self.link, self.datagram):
-            end.settimeout(10)
+            end.settimeout(DEADLINE)
             end.connect(self.door)
 
     def open(self):
@@ -120,20 +120,20 @@ def ends(request, networks):
 def test_cut(ends, way):
     """A cut in either direction silences TCP and UDP; healed, TCP brings what was held back."""
     network, made = ends
-    assert made.heard(made.link, 10) and made.heard(made.datagram, 10)
+    assert made.heard(made.link, DEADLINE) and made.heard(made.datagram, DEADLINE)
     source, target = (1, 0) if way == "back" else (0, 1)
     network.cut(source, target, both=way == "both")
     assert not made.heard(made.link) and not made.heard(made.datagram)
     network.heal()
-    made.link.settimeout(20)
+    made.link.settimeout(DEADLINE)
     assert made.link.recv(4) == b"word"
-    assert made.heard(made.datagram, 10)
+    assert made.heard(made.datagram, DEADLINE)
 
 
 def test_loss(ends):
     """Of 300 datagrams at 20 % loss some are lost and most arrive."""
     network, made = ends
-    assert made.heard(made.datagram, 10)
+    assert made.heard(made.datagram, DEADLINE)
     network.lose(0, 1, 20)
     made.datagram.settimeout(DEADLINE)
     for _ in range(300):
@@ -167,13 +167,13 @@ def test_proxies_break_links(networks):
     network = networks(2, "proxies")
     made = Ends(network)
     try:
-        assert made.heard(made.link, 10)
+        assert made.heard(made.link, DEADLINE)
         network.lose(0, 1, 100)
         made.link.sendall(b"word")
         assert made.link.recv(4) == b""
         network.heal()
-        with dial.connect(*made.door, 10) as again:
-            assert made.heard(again, 10)
+        with dial.connect(*made.door, DEADLINE) as again:
+            assert made.heard(again, DEADLINE)
     finally:
         made.close()
 

@@ -64,7 +64,7 @@ def test_ten_times(fresh, full, slow, tmp_path, figure):
     process = torrent.start(
         tmp_path, "burst", cluster.nodes, requests, rate=10 * sustained, connections=connections,
         window=1, seconds=seconds)
-    eventually(process.begun.exists, "all connections")
+    eventually(process.begun.exists, "all connections", every=0.01)
     group.limit(PERCENT)
     most = dict.fromkeys(before, 0)
 

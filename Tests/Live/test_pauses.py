@@ -11,7 +11,7 @@ import stall
 from api import Api, one_click
 from clients import Crowd, People
 from clock import Pauses
-from cluster import address, eventually, outlast, split
+from cluster import DEADLINE, address, eventually, outlast, split
 from outcome import BOUND, checked
 from under_load import resp
 
@@ -70,7 +70,7 @@ ALLOWS = {
 
 def connected(cluster, node):
     """A RESP connection with its key shown."""
-    link = dial.connect(*split(node.resp), 30)
+    link = dial.connect(*split(node.resp), DEADLINE)
     link.sendall(resp("AUTH", "demo", cluster.api_key))
     assert link.recv(64) == b"+OK\r\n"
     return link
@@ -160,14 +160,14 @@ def test_one_loop_stalled(fresh, figure):
         assert prompt, "the other loop has answered nobody"
         for link in prompt:
             # Asked within S, a node that was not of the majority may still have allowed.
-            link.settimeout(10)
+            link.settimeout(DEADLINE)
             assert link.recv(64) in (b"$-1\r\n", b"$1\r\n1\r\n")
             link.sendall(QUESTIONS["GET"](reader))
             assert link.recv(64) == b"$-1\r\n"
         assert Api(cluster.nodes[0]).decision(reader) == "deny"
     late = []
     for link in waiting:
-        link.settimeout(10)
+        link.settimeout(DEADLINE)
         late.append(link.recv(64))
     assert set(late) == {b"$-1\r\n"}, late
     figure(f"one loop stalled for {BOUND + 1} s: {len(prompt)} answered at once, "

@@ -97,7 +97,8 @@ def test_an_audience_on_spark(fresh, tmp_path, full, figure):
             files = {"source": source, "destination": tmp_path / name.replace(" ", "-")}
             job = pool.submit(spark.run, EXAMPLE, **files)
             if name == "one killed":
-                eventually(lambda: first.metric(ALLOWED) > before or job.done(), "the job")
+                eventually(lambda: first.metric(ALLOWED) > before or job.done(), "the job",
+                           every=0.05)
                 first.kill()
             job.result()
             figure(f"{count:,} rows, {name}: {time.monotonic() - began:.1f} s")

@@ -37,7 +37,7 @@ class Strangers:
 
     def connect(self):
         """One more of them."""
-        link = socket.create_connection(self.door, timeout=10)
+        link = socket.create_connection(self.door, timeout=DEADLINE)
         link.sendall(self.head)
         link.setblocking(False)
         self.epoll.register(link, select.EPOLLIN | select.EPOLLOUT)

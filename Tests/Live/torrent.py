@@ -35,6 +35,7 @@ import time
 from pathlib import Path
 
 import dial
+from cluster import DEADLINE
 
 # Seconds after the last request in which its answer must have come.
 PATIENCE = 30
@@ -45,7 +46,7 @@ class Link:
     """One connection, its unsent bytes and the requests in flight on it, in order."""
 
     def __init__(self, door, greeting):
-        self.socket = dial.connect(*door, timeout=10)
+        self.socket = dial.connect(*door, timeout=DEADLINE)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if greeting:
             self.socket.sendall(greeting)

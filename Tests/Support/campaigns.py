@@ -57,7 +57,8 @@ class Campaign:
         def amid(number, fault):
             part = self.parts[number]
             feed(part[:len(part) // 2])
-            eventually(lambda: is_done(part[:1]), f"part {number} has begun", 2 * DEADLINE)
+            eventually(lambda: is_done(part[:1]), f"part {number} has begun", 2 * DEADLINE,
+                       every=0.05)
             fault()
             feed(part[len(part) // 2:])
         amid(0, first.kill)

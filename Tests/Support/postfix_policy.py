@@ -3,7 +3,7 @@
 import re
 import socket
 
-from cluster import ROOT, Cluster
+from cluster import DEADLINE, ROOT, Cluster
 
 PAGE = (ROOT / "Docs" / "sending" / "postfix.md").read_text(encoding="utf-8")
 
@@ -19,6 +19,6 @@ def settings(cluster: Cluster, beginning: str = "smtpd_recipient") -> str:
 def ask(where: str, question: bytes) -> bytes:
     """One question to a door, and its answer."""
     host, port = where.split(":")
-    with socket.create_connection((host, int(port)), timeout=10) as door:
+    with socket.create_connection((host, int(port)), timeout=DEADLINE) as door:
         door.sendall(question)
         return door.recv(4_096)

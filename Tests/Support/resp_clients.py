@@ -4,7 +4,7 @@ import json
 import socket
 import subprocess
 
-from cluster import ROOT, split
+from cluster import DEADLINE, ROOT, split
 
 # Asks on command, so that a test can do something between two questions.
 ASKER = """
@@ -52,7 +52,7 @@ class Asker:
 def dial(node, key=None):
     """A bare connection that can be asked line by line."""
     host, port = node.resp.split(":")
-    connection = socket.create_connection((host, int(port)), timeout=10)
+    connection = socket.create_connection((host, int(port)), timeout=DEADLINE)
     stream = connection.makefile("rwb")
 
     def ask(line, replies=1):

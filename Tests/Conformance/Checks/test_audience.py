@@ -119,7 +119,7 @@ def test_it_goes_on_at_other_nodes(three, tmp_path):
                    for node in three.nodes)
 
     def disturb(before=allowed()):
-        eventually(lambda: allowed() > before + 1_000, "the first answers")
+        eventually(lambda: allowed() > before + 1_000, "the first answers", every=0.01)
         three.nodes[1].kill()
 
     with ThreadPoolExecutor(1) as pool:

@@ -137,7 +137,7 @@ def test_repeated_batches_become_hits(pair):
         for _ in range(6):
             assert members(cache, readers) == [0] * 20
         return cache.metric("quell_cache_hits_total") >= hits + 20
-    eventually(is_hit, "hits")
+    eventually(is_hit, "hits", every=0.01)
     Api(full).suppress(readers[3])
     eventually(lambda: members(cache, readers)[3] == 1, "the denial")
 
@@ -190,7 +190,7 @@ def test_domain_rules_and_exceptions(pair):
     def are_hits():
         assert Api(cache).decision("one@blocked.example") != "allow"
         return cache.metric("quell_cache_hits_total") >= hits + 3
-    eventually(are_hits, "hits")
+    eventually(are_hits, "hits", every=0.01)
 
 
 def test_concurrent_single_misses_answer_as_a_full_node(pair):

@@ -243,7 +243,7 @@ def test_nodes_come_and_go_under_load(three):
         # Any voter may be its upstream node. With all frozen, every click waits in the node.
         with paused(three.nodes[0]), paused(three.nodes[1]), paused(three.nodes[2]):
             barrier.wait()
-            eventually(lambda: node.status()["owed"] == count, "all clicks in the node")
+            eventually(lambda: node.status()["owed"] == count, "all clicks in the node", every=0.01)
             node.signal(signal.SIGTERM)
             time.sleep(0.2)
         for thread in threads:

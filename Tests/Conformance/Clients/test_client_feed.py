@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from cluster import ROOT, Cluster, address, background, eventually
+from cluster import DEADLINE, ROOT, Cluster, address, background, eventually
 from guide import example
 from quell_client import Client, QuellError
 
@@ -33,7 +33,7 @@ def test_the_follower_of_the_guide(tmp_path):
                 quell.suppress(one, **NEWS)
 
         def marks():
-            with contextlib.closing(sqlite3.connect(tmp_path / "own.db", timeout=30)) as own:
+            with contextlib.closing(sqlite3.connect(tmp_path / "own.db", timeout=DEADLINE)) as own:
                 return {person for person, in own.execute("SELECT person FROM marks")}
 
         def knows(some):

@@ -24,7 +24,7 @@ import pytest
 
 from api import one_click
 from campaigns import FULL, NEWS, Campaign, _three  # noqa: F401 - pytest finds it here
-from cluster import ROOT, address, eventually
+from cluster import DEADLINE, ROOT, address, eventually
 from guide import example
 from quell_client import Client, QuellError
 
@@ -197,7 +197,7 @@ def test_the_worker_of_the_guide(three, installed, tmp_path):
     memory = Path("/dev/shm")
     with tempfile.TemporaryDirectory(dir=memory if memory.is_dir() else None) as folder, \
             Letterbox() as letterbox:
-        outbox = sqlite3.connect(f"{folder}/outbox.db", timeout=60)
+        outbox = sqlite3.connect(f"{folder}/outbox.db", timeout=DEADLINE)
         outbox.executescript(schema)
 
         def feed(part):
@@ -259,7 +259,7 @@ def test_a_mail_server_with_moods(three, installed, tmp_path):
     """What it does not take is not called sent, and the worker goes on."""
     late, never, closed, fine = (address() for _ in range(4))
     with Letterbox({late: b"450 later", never: b"550 nobody", closed: b"421 bye"}) as letterbox, \
-            contextlib.closing(sqlite3.connect(tmp_path / "outbox.db", timeout=60)) as outbox:
+            contextlib.closing(sqlite3.connect(tmp_path / "outbox.db", timeout=DEADLINE)) as outbox:
         outbox.executescript(example("outbox.sql"))
         with outbox:
             outbox.executemany(

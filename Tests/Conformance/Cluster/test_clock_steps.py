@@ -123,7 +123,7 @@ def test_waiting_requests_outlast_a_step_and_a_pause(fresh, tmp_path):
                 for other in others:
                     other.pause()
                 running = {what: pool.submit(request) for what, request in requests.items()}
-                eventually(lambda: api.decision(person) == "deny", "the waiting write")
+                eventually(lambda: api.decision(person) == "deny", "the waiting write", every=0.01)
                 outlast(BEFORE_DISTURBANCE)
                 disturb()
             finally:

@@ -30,7 +30,7 @@ def test_a_used_permit_refuses(site: Site) -> None:
     for marker in site.home(1).glob("founding/founded-*"):
         marker.unlink()
     site.start(1)
-    eventually(lambda: is_heard(site.port(1)), "the node listens")
+    eventually(lambda: is_heard(site.port(1)), "the node listens", every=0.01)
     click = call(f"127.0.0.1:{site.port(1)}", "POST", "/u/" + "A" * 90,
                  "List-Unsubscribe=One-Click")
     assert click.status == 503

@@ -296,7 +296,7 @@ def test_sigterm_under_load(fresh):
     made.node.kill()
     made.node.run()
     open_links = [
-        socket.create_connection(("127.0.0.1", made.base), timeout=10) for _ in range(20)]
+        socket.create_connection(("127.0.0.1", made.base), timeout=DEADLINE) for _ in range(20)]
     for link in open_links[::2]:
         link.sendall(b"POST /v1/check HTTP/1.1\r\nHost: a\r\nContent-Length: 100\r\n\r\nhalf")
     assert made.node.stop() == 0

@@ -7,7 +7,7 @@ import threading
 import pytest
 import redis
 
-from cluster import Cluster, address, call, eventually, quell, split
+from cluster import DEADLINE, Cluster, address, call, eventually, quell, split
 from feeds import KINDS, changes, news
 
 
@@ -179,7 +179,7 @@ def test_a_revoked_key_hears_nothing_more(three):
         "Authorization": f"Bearer {key}"}).status == 200, "the key is known")
     reader = Events(three.node, key)
     host, port = split(three.node.resp)
-    with redis.Redis(host=host, port=port, password=key, socket_timeout=30) as client:
+    with redis.Redis(host=host, port=port, password=key, socket_timeout=DEADLINE) as client:
         client.ping()
         refused = []
 

@@ -6,7 +6,7 @@ import socket
 
 from api import Api
 from backups import backed_up, restored
-from cluster import address, anonymous_bytes, eventually, quell, split
+from cluster import DEADLINE, address, anonymous_bytes, eventually, quell, split
 from dark import admin, alive
 from feeds import changes, news
 
@@ -23,7 +23,7 @@ def test_readers_that_read_nothing(fresh):
         links = [stack.enter_context(socket.socket()) for _ in range(20)]
         for link in links:
             link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4_096)
-            link.settimeout(30)
+            link.settimeout(DEADLINE)
             link.connect(split(node.http))
             link.sendall(f"GET /v1/changes HTTP/1.1\r\nHost: quell\r\nAccept: text/event-stream\r\n"
                          f"Authorization: Bearer {api.key}\r\n\r\n".encode())

@@ -20,7 +20,7 @@ import redis
 
 from api import Api
 from clock import Pauses
-from cluster import BINARY, address, eventually, free_block
+from cluster import BINARY, DEADLINE, address, eventually, free_block
 from forwarders import SECRET, Receiver, nonblocking, program, reachable, server
 
 
@@ -303,7 +303,7 @@ def test_by_nats(cluster, api, tmp_path):
         eventually(lambda: reachable(port), "the server answers")
         running = program(cluster, stack, "--to", f"nats://127.0.0.1:{port}/quell.changes", *flags)
         who = address("published")
-        link = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=10))
+        link = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=DEADLINE))
         lines = stack.enter_context(link.makefile("rb"))
         lines.readline()
 

@@ -46,7 +46,8 @@ class JetStream:
         server(stack, "nats-server", "-a", "127.0.0.1", "-p", str(self.port), "-js", "-sd",
                folder / "store", "--auth", "s3cret", *tls)
         eventually(lambda: reachable(self.port), "the server answers")
-        self.link = stack.enter_context(socket.create_connection(("127.0.0.1", self.port), 30))
+        self.link = stack.enter_context(
+            socket.create_connection(("127.0.0.1", self.port), DEADLINE))
         with self.link.makefile("rb") as plain:
             plain.readline()
         if certificate:

@@ -156,7 +156,8 @@ def test_what_cannot_be_counted_waits(fresh, tmp_path):
         results = api.check_many([f"{n}.{tag}" for n in range(30_000)])
         return [result for result in results if result["decision"] == "deny"]
 
-    assert all("not_before" in result for result in eventually(denied, "too many at once"))
+    denials = eventually(denied, "too many at once", every=0.01)
+    assert all("not_before" in result for result in denials)
     edit(folder, "Sources/Cap.swift", "item.streamClass == .marketing", LATER)
     edit(folder, "function.yaml", "state:\n  lifetime: 24h ", "# ")
     edit(folder, "function.yaml", "    expect: fixtures/marketing.txt\n", "")

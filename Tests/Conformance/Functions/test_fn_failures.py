@@ -212,7 +212,7 @@ def test_a_failing_canary_or_shadow_of_a_rule_ends(
                 found = outcomes(Api(node), [address(fault), address("blocked"), address()])
                 assert found == ["allow", "deny", "allow"]
         return "reverted" in activation(four, "check")
-    eventually(has_ended, "the end of the trial")
+    eventually(has_ended, "the end of the trial", every=0.05)
     is_rolled_back(four, "check", done[trial])
 
 
@@ -225,7 +225,7 @@ def test_a_breaker_spares_other_callers_and_classes(four: Cluster, faulty: Fault
         assert set(outcomes(api, [address("loop") for _ in range(100)])) == {"postponed"}
         rows = admin(four, four.node).json()["functions"]
         return next(one for one in rows if one["name"] == "check")["failures"]["breaker_open"] > 0
-    eventually(is_open, "the breaker opens")
+    eventually(is_open, "the breaker opens", every=0.01)
     assert outcomes(api, [address(), address("blocked")], "transactional") == ["allow", "deny"]
     assert outcomes(Api(four.node), [address(), address("blocked")]) == ["allow", "deny"]
 

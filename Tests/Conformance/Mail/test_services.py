@@ -15,7 +15,7 @@ import pytest
 
 import signing
 from api import Api, problem
-from cluster import Cluster, address, call, eventually, quell, split
+from cluster import DEADLINE, Cluster, address, call, eventually, quell, split
 from fn import deploy_shipped, fn
 from mails import bounce, hand
 
@@ -226,7 +226,7 @@ def test_a_report_with_its_proof(connected, proof, report, place, reason):
     ("?tenant=nobody", "X-Amz-Sns-Message-Type: Notification\r\n", 5_000, b"401")])
 def test_no_body_is_read_in_vain(connected, query, headers, length, said):
     """What the head of a request without a key shows already is refused before its body comes."""
-    with socket.create_connection(split(connected.cluster.node.http), timeout=10) as link:
+    with socket.create_connection(split(connected.cluster.node.http), timeout=DEADLINE) as link:
         link.sendall((f"POST /f/webhook{query} HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\n"
                       f"{headers}Content-Length: {length}\r\n\r\n").encode())
         assert link.recv(65_536).startswith(b"HTTP/1.1 " + said)

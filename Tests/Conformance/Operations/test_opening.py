@@ -45,7 +45,7 @@ def test_one_answer_means_all_ports(tmp_path, library, asked, late):
             assert node.poll() is None, (tmp_path / "log").read_text()
             with contextlib.suppress(OSError):
                 return call(f"127.0.0.1:{base + asked}", "GET", "/livez").status == 200
-        eventually(answers, "the node answers")
+        eventually(answers, "the node answers", every=0.01)
         assert [port for port in range(4) if not is_heard(base + port)] == []
 
 

@@ -213,13 +213,13 @@ def test_worker_thread_that_hangs(fresh):
 def test_draining(fresh):
     """From SIGTERM on, no new question is told to come here."""
     node = fresh().node
-    links = [http.client.HTTPConnection(*split(door), timeout=10)
+    links = [http.client.HTTPConnection(*split(door), timeout=DEADLINE)
              for door in (node.admin, node.http)]
     for link in links:
         assert exchange(link, "GET", CHECKS).status == 200
     # A client that has not finished keeps the node draining.
     host, port = split(node.http)
-    slow = http.client.HTTPConnection(host, port, timeout=10)
+    slow = http.client.HTTPConnection(host, port, timeout=DEADLINE)
     slow.putrequest("POST", "/v1/import?stream=marketing&topic=news")
     for name, value in (("Authorization", f"Bearer {node.cluster.api_key}"),
                         ("Content-Type", "text/csv"), ("Content-Length", "100000")):

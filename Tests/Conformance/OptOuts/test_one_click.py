@@ -150,7 +150,7 @@ def test_confirm_from_the_page(api, node):
 
 def posted(node, token, body, *head):
     """A POST by hand, head line by head line: what no HTTP library would send."""
-    with socket.create_connection(split(node.http), timeout=20) as connection:
+    with socket.create_connection(split(node.http), timeout=DEADLINE) as connection:
         lines = [f"POST /u/{token} HTTP/1.1", f"Host: {node.http}", "Connection: close", *head]
         connection.sendall("\r\n".join(lines).encode() + b"\r\n\r\n" + body)
         answer = b""

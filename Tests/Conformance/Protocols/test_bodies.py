@@ -8,7 +8,7 @@ import time
 import pytest
 
 from api import ONE_CLICK, Api, problem
-from cluster import address, anonymous_bytes, call, eventually, quell, split
+from cluster import DEADLINE, address, anonymous_bytes, call, eventually, quell, split
 
 CONNECTIONS = 200
 BODY = 4 << 20
@@ -18,7 +18,7 @@ SMALL = 32 << 20
 
 def poured(door, opening, count=CONNECTIONS, body=BODY, seconds=20):
     """Sends all but the last byte of a body over each connection, as far as it is taken."""
-    links = [socket.create_connection(split(door), timeout=10) for _ in range(count)]
+    links = [socket.create_connection(split(door), timeout=DEADLINE) for _ in range(count)]
     left = dict.fromkeys(links, body - 1)
     piece = b"a" * 65_536
     for link in links:
@@ -106,7 +106,7 @@ def test_expectation(node):
     head = "POST /v1/check HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 9\r\n"
     key = f"Authorization: Bearer {node.cluster.api_key}\r\n"
     for fields, status in (("", b"401"), (key, b"100")):
-        with socket.create_connection(split(node.http), timeout=10) as link:
+        with socket.create_connection(split(node.http), timeout=DEADLINE) as link:
             link.sendall((head + fields + "\r\n").encode())
             assert link.recv(65_536).startswith(b"HTTP/1.1 " + status)
 

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from cluster import raw, split
+from cluster import DEADLINE, raw, split
 
 GOOD = b"GET /livez HTTP/1.1\r\nHost: a\r\n"
 
@@ -42,7 +42,7 @@ GOOD = b"GET /livez HTTP/1.1\r\nHost: a\r\n"
 def test_refused_and_closed(node, request_bytes):
     """bare LF, obs-fold, missing or second Host, CL+TE, duplicate Content-Length -> 400, close."""
     smuggled = b"GET /livez HTTP/1.1\r\nHost: smuggled\r\n\r\n"
-    answer = raw(node.http, request_bytes + smuggled, timeout=10)
+    answer = raw(node.http, request_bytes + smuggled)
     status = answer[9:12]
     head_is_good = b"Transfer-Encoding: chunked\r\n\r\n" in request_bytes
     head_is_good = head_is_good and b"Content-Length" not in request_bytes
@@ -62,13 +62,13 @@ def test_refused_and_closed(node, request_bytes):
 def test_http_1_0(node, head, status):
     """HTTP/1.0 needs no Host, as balancers write it, and its connection ends with the answer."""
     for door in (node.http, node.admin):
-        answer = raw(door, head + b"GET /livez HTTP/1.1\r\nHost: smuggled\r\n\r\n", timeout=10)
+        answer = raw(door, head + b"GET /livez HTTP/1.1\r\nHost: smuggled\r\n\r\n")
         assert answer.startswith(b"HTTP/1.1 " + status), answer
         assert answer.count(b"\r\nConnection: close\r\n") == 1, answer
     if status != b"200":
         return
     kept = head[:-2] + b"Connection: keep-alive\r\n\r\n"
-    answer = raw(node.http, kept + head, timeout=10)
+    answer = raw(node.http, kept + head)
     assert answer.count(b"HTTP/1.1 200") == 2 and b"Connection: keep-alive\r\n" in answer
 
 
@@ -80,7 +80,7 @@ def test_pipelining(node):
 
 def test_bytes_one_by_one(node):
     """A request may arrive in any pieces."""
-    with socket.create_connection(split(node.http), timeout=10) as link:
+    with socket.create_connection(split(node.http), timeout=DEADLINE) as link:
         link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for byte in GOOD + b"Connection: close\r\n\r\n":
             link.sendall(bytes([byte]))
@@ -94,7 +94,7 @@ def test_bytes_one_by_one(node):
 ], ids=["path", "one", "many"])
 def test_bounded(node, request_bytes):
     """all sizes bounded: a head without end is refused and closed."""
-    with socket.create_connection(split(node.http), timeout=10) as link:
+    with socket.create_connection(split(node.http), timeout=DEADLINE) as link:
         try:
             link.sendall(request_bytes)
             answer = link.recv(65536)
@@ -105,7 +105,7 @@ def test_bounded(node, request_bytes):
 
 def test_many_idle_connections(node):
     """200 connections that say nothing keep nobody else from an answer."""
-    idle = [socket.create_connection(split(node.http), timeout=10) for _ in range(200)]
+    idle = [socket.create_connection(split(node.http), timeout=DEADLINE) for _ in range(200)]
     try:
         assert raw(node.http, GOOD + b"Connection: close\r\n\r\n").startswith(b"HTTP/1.1 200 ")
         assert not select.select(idle, [], [], 0)[0], "it answered only after closing idle ones"

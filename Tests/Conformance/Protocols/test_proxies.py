@@ -57,7 +57,7 @@ def announced(tmp_path_factory):
 def sent(port, *parts):
     """What comes back for these bytes, sent one part after the other."""
     try:
-        with socket.create_connection(("127.0.0.1", port), timeout=10) as link:
+        with socket.create_connection(("127.0.0.1", port), timeout=DEADLINE) as link:
             link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             for part in parts:
                 link.sendall(part)

@@ -17,7 +17,7 @@ import pytest
 import redis
 
 from api import FORM, ONE_CLICK, Api, one_click, visit
-from cluster import address, call, eventually, quell, raw, replaced
+from cluster import DEADLINE, address, call, eventually, quell, raw, replaced
 
 SET = "marketing:news"
 HASHES = ("md5", "sha1", "sha256")
@@ -235,7 +235,7 @@ class Visitors:
             except redis.ResponseError:
                 pass
         client.close()
-        with socket.create_connection((host, int(port)), timeout=10) as link:
+        with socket.create_connection((host, int(port)), timeout=DEADLINE) as link:
             link.sendall(b"AUTH %s wrong\r\n" % self.person("user").encode())
             assert link.recv(100).startswith(b"-WRONGPASS")
             link.sendall(b"*1\r\n$9999999999\r\n" + self.person("framing").encode() + b"\r\n")

@@ -14,7 +14,7 @@ import socket
 import pytest
 
 from api import Api, problem
-from cluster import ROOT, Cluster, address, call, eventually, quell
+from cluster import DEADLINE, ROOT, Cluster, address, call, eventually, quell
 from statements import said
 
 PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
@@ -75,7 +75,7 @@ class Tenants:
     def resp(self, command, key=None):
         """The first line that a command is answered with, after AUTH with this key."""
         host, port = self.node.resp.split(":")
-        with socket.create_connection((host, int(port)), timeout=10) as link:
+        with socket.create_connection((host, int(port)), timeout=DEADLINE) as link:
             stream = link.makefile("rwb")
             for line in ([f"AUTH {key}"] if key else []) + [command]:
                 stream.write(line.encode() + b"\r\n")
