@@ -29,6 +29,7 @@ module Quell
         result.values_at(:decision, :reason, :url, :return_path)
       @headers = Hash(result[:headers]).transform_keys(&:to_s)
       @not_before = result[:not_before] && Time.iso8601(result[:not_before])
+      @rejected = result[:rejected]
       @fresh = fresh
       @stream_class = stream_class
     end
@@ -37,6 +38,7 @@ module Quell
     def expired? = allowed? && !may_send?
     def drop? = @decision == "deny" && !not_before
     def unknown? = !%w[allow deny].include?(@decision)
+    def outage? = unknown? && !@rejected
 
     # These values go into a message unchanged, so a line break in one would add a header.
     def lacks_link?

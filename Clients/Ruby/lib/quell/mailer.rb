@@ -3,7 +3,8 @@
 require "active_support/lazy_load_hooks"
 require "mail"
 require_relative "client"
-%w[copies delivery hooks job placeholder plan progress settings].each do |name|
+%w[copies delivery hooks job personalizations placeholder plan progress provider_fields
+   provider_result settings].each do |name|
   require_relative "mailer/#{name}"
 end
 

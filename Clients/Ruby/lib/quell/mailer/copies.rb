@@ -6,17 +6,21 @@ module Quell
     class Copies
       def initialize(mail)
         @mail = mail
+        @fields = ProviderFields.new(mail)
       end
 
       # The decoded text and HTML, without attachments.
       def texts = @texts ||= bodies(@mail).map { |part| part.body.decoded }
 
-      def needs_link? = texts.any? { |text| Placeholder.found_in?(text) }
+      def needs_link?
+        texts.any? { |text| Placeholder.found_in?(text) } || @fields.with_placeholder.any?
+      end
 
       def validate(skipped)
         raise Placeholder.error("in mail that is sent without a check") if skipped && needs_link?
 
         texts.each { |text| Placeholder.replace(text, "") }
+        @fields.validate
         refuse_in_headers(@mail, skipped ? "" : "List-Unsubscribe")
         dkim = @mail["DKIM-Signature"]
         return unless (needs_link? && (dkim || @mail.mime_type == "multipart/signed")) ||
@@ -25,13 +29,16 @@ module Quell
         raise InvalidMessage.new("header", "cannot change a signed message; sign it later")
       end
 
-      def build(url, headers)
+      def build(addresses, url, headers)
         copy = duplicate(@mail)
         copy.quell_checked = true
         copy.header.fields.delete_if { |field| field.name.downcase.start_with?(Plan::PREFIX) }
-        headers.each do |name, value|
-          replace_header(copy, name, value) unless name == "List-Id" && copy[name]
-        end
+        fields = ProviderFields.new(copy)
+        fields.narrow(addresses)
+        headers = headers.except("List-Id") if fields.headers.any? { _1.first.casecmp?("List-Id") }
+        headers.each { |name, value| replace_header(copy, name, value) }
+        fields.override_headers(headers)
+        fields.insert_link(url)
         refuse_in_headers(copy, "")
         bodies(copy).zip(texts) do |part, text|
           next unless Placeholder.found_in?(text)
@@ -81,10 +88,10 @@ module Quell
       end
 
       def refuse_in_headers(mail, except)
-        found = mail.header.fields.find do |field|
-          !field.name.casecmp?(except) && Placeholder.found_in?(field.value.to_s)
+        found, = ProviderFields.new(mail).headers.find do |name, value|
+          !name.casecmp?(except) && Placeholder.found_in?(value)
         end
-        raise Placeholder.error("in the header #{found.name}") if found
+        raise Placeholder.error("in the header #{found}") if found
       end
     end
   end

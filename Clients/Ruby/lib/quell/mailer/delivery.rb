@@ -35,6 +35,7 @@ module Quell
           @errors << e
         end
         raise_if_unfinished
+        @first_result&.copy_ids_to(@mail) # Only now, so that no other copy gets these headers.
         @mail.quell_unfinished = nil
         @responses.first
       end
@@ -60,6 +61,7 @@ module Quell
       def resume
         repeated = @mail.quell_unfinished&.start_with?(fingerprint)
         before = repeated ? status : {}
+        @mail.quell_message_ids = {} unless repeated
         @mail.quell_unfinished = fingerprint + (@job&.id || SecureRandom.uuid) unless repeated
         @mail.quell_status = @plan.recipients.to_h do |address|
           next [address, before[address]] if DELIVERED.include?(before[address])
@@ -89,6 +91,7 @@ module Quell
         answers = prepare(addresses)
         @marketing = answers.any? { |one| one.stream_class == "marketing" }
         @settings.note_marketing(@plan.stream) if @marketing
+        @plan.refuse_unchecked_recipients { @marketing }
         groups(answers.select { |one| admit(one) }).each do |group|
           group = group.select { |one| !one.expired? || admit(check_again(one)) }
           next if group.empty?
@@ -106,7 +109,7 @@ module Quell
       # Whether to send to a recipient. Records the reason if not.
       def admit(answer)
         if answer.unknown?
-          raise NotSent, "Quell cannot decide: #{answer.reason}" unless fail_open?
+          raise NotSent, "Quell cannot decide: #{answer.reason}" unless fail_open? && answer.outage?
 
           @settings.warn("sends #{@plan.stream} mail unchecked: #{answer.reason}")
         elsif answer.not_before
@@ -114,7 +117,7 @@ module Quell
           @due << answer.not_before
         elsif answer.drop?
           status[answer.address] = answer.reason == "invalid" ? :invalid : :suppressed
-          @settings.warn("dropped an invalid address") if answer.reason == "invalid"
+          @settings.warn("dropped a recipient of #{@plan.sender}: #{answer.reason}")
         end
         status[answer.address] == :unsent
       end
@@ -127,11 +130,14 @@ module Quell
 
       def copy_for(addresses, answer)
         enforce = @settings.mode == :enforce
-        copy = @plan.copies.build(answer&.url, enforce && @marketing ? answer.headers : {})
-        unless smtp? || !@plan.stream || addresses.sort == @mail.destinations.sort
-          @plan.copies.narrow_headers(copy, addresses)
+        headers = enforce && @marketing ? answer.headers : {}
+        copy = @plan.copies.build(addresses, answer&.url, headers)
+        shown = addresses & @plan.envelope
+        unless smtp? || !@plan.stream || shown.sort == @mail.destinations.sort
+          @plan.copies.narrow_headers(copy, shown)
         end
-        copy.smtp_envelope_to = addresses
+        # SES v2 delivers to an explicit envelope, and to Cc and Bcc as well.
+        copy.smtp_envelope_to = addresses unless copy.smtp_envelope_to.sort == addresses.sort
         if enforce && smtp? && @settings.return_path && answer&.return_path
           copy.smtp_envelope_from = answer.return_path
         end
@@ -140,6 +146,7 @@ module Quell
 
       def transmit(addresses, outcome, answer)
         copy = copy_for(addresses, answer)
+        result = ProviderResult.new(copy)
         # A delivery method may keep a message's data: Resend's keeps the headers, with the link.
         @responses << @method.clone(freeze: false).deliver!(copy)
       rescue Error, *CONNECTION_ERRORS
@@ -152,10 +159,14 @@ module Quell
       else
         addresses.each do |address|
           status[address] = outcome
+          @mail.quell_message_ids[address] = result.message_id
           @job&.record(fingerprint, address)
         end
+        @first_result ||= result
         # `message_id` omits the angle brackets, which the next copy needs.
-        @mail["Message-ID"] = "<#{copy.message_id}>" if copy.message_id && (smtp? || status.one?)
+        @mail["Message-ID"] = "<#{copy.message_id}>" if copy.message_id && smtp?
+      ensure
+        (@first_result || result)&.copy_attributes_to(@mail)
       end
 
       # A queue backend's own retry would repeat this attempt's copies, so a failure after a

@@ -16,7 +16,8 @@ module Quell
     # Wraps the delivery method after the interceptors, which may change it or the recipients.
     # Both `deliver` and `deliver!` run the interceptors first and the observers last.
     module MessageHook
-      attr_accessor :quell_origins, :quell_status, :quell_unfinished, :quell_checked
+      attr_accessor :quell_origins, :quell_status, :quell_message_ids, :quell_unfinished,
+                    :quell_checked
 
       def inform_interceptors
         quell_unwrap
@@ -41,12 +42,13 @@ module Quell
         job = Progress.current
         job&.unsent&.delete(mail)
         Mailer.deliver(mail, __getobj__)
-      rescue Error => e
+      rescue StandardError => e
         if e.is_a?(NotSent) && job&.delivery_job?
           mail.raise_delivery_errors = true # Otherwise the observers would see a delivery.
           job.unsent[mail] = e
         end
-        Mailer.settings.warn("did not send #{mail.quell_origins&.first || 'mail'}: #{e.message}")
+        sender = mail.quell_origins&.first || "mail"
+        Mailer.settings.warn("did not send #{sender}: #{e.message} (#{e.class})")
         raise
       end
     end

@@ -9,12 +9,14 @@ module Quell
       HEADERS = %w[stream topic tag message ref attributes].freeze
 
       # `stream` is nil for mail that is skipped.
-      attr_reader :recipients, :stream, :topic, :attributes, :copies
+      attr_reader :envelope, :recipients, :stream, :topic, :attributes, :copies
 
       def initialize(mail, settings)
         @mail = mail
         @settings = settings
-        @recipients = mail.smtp_envelope_to.map(&:to_s).uniq { |one| one.b.downcase }
+        @fields = ProviderFields.new(mail)
+        @envelope = mail.smtp_envelope_to.map(&:to_s)
+        @recipients = (@envelope + @fields.recipients).uniq { |one| one.b.downcase }
         @copies = Copies.new(mail)
       end
 
@@ -27,10 +29,23 @@ module Quell
           raise InvalidMessage.new("header", "To, Cc or Bcc is not a valid list of addresses")
         end
 
+        refuse_unchecked_recipients { marketing? } if stream
         self
       end
 
+      # Such recipients would get marketing mail after opting out, with another person's link.
+      # The block returns whether the stream's class is marketing.
+      def refuse_unchecked_recipients
+        field = @fields.unchecked_recipients
+        return unless field && yield
+
+        raise InvalidMessage.new("recipients",
+                                 "cannot check the recipients in #{field}; use To, Cc or Bcc")
+      end
+
       def header(name) = @headers[name]
+
+      def sender = @mail.quell_origins&.first || "Mail"
 
       # The external ID belongs to the only address in To.
       def ref_for(address)
@@ -48,9 +63,13 @@ module Quell
 
       private
 
-      def sender = @mail.quell_origins&.first || "Mail"
-
       def rule = @rule || "unclassified: #{sender}"
+
+      # The node returns the stream's class even for an invalid address, which spends no cap.
+      def marketing?
+        answers = @settings.client.prepare([""], stream:, deadline: @settings.fail_open_after)
+        answers.all.first.stream_class == "marketing"
+      end
 
       def refuse_header(text) = raise(InvalidMessage.new("header", text))
 

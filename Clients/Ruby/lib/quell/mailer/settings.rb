@@ -35,9 +35,10 @@ module Quell
         warn("ignores the marketing stream #{stream} in fail_open_streams")
       end
 
+      # Omits addresses, which the errors of mail servers and providers often quote.
       def warn(text)
         logger = @logger || (ActionMailer::Base.logger if defined?(ActionMailer::Base)) || Kernel
-        logger.warn("Quell #{text}")
+        logger.warn("Quell #{text.scrub.gsub(/\S+/) { _1.include?('@') ? '[address]' : _1 }}")
       end
 
       private
