@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require "English"
+
 module Quell
   module Mailer
     # Stores the delivered copies in a failed job's own data, and retries `deliver_later`.
@@ -14,7 +16,8 @@ module Quell
       end
 
       def serialize
-        @quell_sent&.any? ? super.merge("quell_sent" => @quell_sent) : super
+        sent = quell_resuming? ? @quell_progress.sent.dup : @quell_sent
+        sent&.any? ? super.merge("quell_sent" => sent) : super
       end
 
       def deserialize(data)
@@ -24,9 +27,24 @@ module Quell
 
       private
 
+      # A continuation queues the job again while it handles an error or an interruption. A running
+      # job that queues itself at any other time starts anew, as a daily reminder does.
+      def quell_resuming?
+        @quell_progress && $ERROR_INFO && !$ERROR_INFO.equal?(@quell_outer_error)
+      end
+
+      # The number of steps that a job with ActiveJob::Continuable has completed.
+      def quell_step
+        return 0 unless defined?(ActiveJob::Continuable) && is_a?(ActiveJob::Continuable)
+
+        continuation.to_h["completed"].to_a.size
+      end
+
       def quell_track(&block)
         delivery_job = self.class.ancestors.map(&:to_s).intersect?(DELIVERY_JOBS)
-        progress = Progress.new(job_id, @quell_sent || [], delivery_job)
+        progress = Progress.new(job_id, @quell_sent || [], delivery_job) { quell_step }
+        @quell_progress = progress
+        @quell_outer_error = $ERROR_INFO
         @quell_sent = nil
         result = progress.as_current(&block)
         # A mailer that rescues every error, as Redmine's does, would lose the message.
@@ -38,6 +56,8 @@ module Quell
         raise unless delivery_job && e.is_a?(NotSent) && executions < ATTEMPTS
 
         quell_retry(e)
+      ensure
+        @quell_progress = @quell_outer_error = nil
       end
 
       def quell_retry(error)

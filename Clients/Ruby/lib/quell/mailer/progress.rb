@@ -12,7 +12,9 @@ module Quell
 
       def self.current = Thread.current[:quell_progress]
 
-      def initialize(id, sent, delivery_job)
+      # The block returns the number of the job's current step.
+      def initialize(id, sent, delivery_job, &step)
+        @step = step
         @id = id
         @sent = sent.dup
         @earlier = sent.tally
@@ -41,7 +43,10 @@ module Quell
 
       private
 
-      def key(message, address) = Digest::SHA256.hexdigest(message + address)[0, 20]
+      # A completed step is not repeated, so the same message in a later step is a new one.
+      def key(message, address)
+        Digest::SHA256.hexdigest("#{message}#{address}#{@step.call.nonzero?}")[0, 20]
+      end
     end
   end
 end
