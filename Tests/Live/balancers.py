@@ -1,5 +1,6 @@
 """Starts the load balancer configurations of the Deploy folder."""
 
+import re
 import subprocess
 
 from cluster import ROOT
@@ -8,7 +9,10 @@ FOLDER = ROOT / "Deploy" / "balancer"
 
 
 def filled(name, nodes, port, certificate):
-    """The shipped file with this machine's addresses; each that is replaced must be there."""
+    """The shipped file with this machine's addresses; each that is replaced must be there.
+
+    Without a certificate, the balancer serves plain HTTP.
+    """
     text = (FOLDER / name).read_text()
     changes = [(f"10.0.0.{number}:8100", node.http) for number, node in enumerate(nodes, 1)]
     if name == "haproxy.cfg":
@@ -18,6 +22,8 @@ def filled(name, nodes, port, certificate):
     for old, new in changes:
         assert old in text, f"{name} has no {old}"
         text = text.replace(old, new)
+    if certificate is None:
+        text = re.sub(r" ssl (crt .*|http2)| *ssl_certificate.*", "", text)
     return text
 
 

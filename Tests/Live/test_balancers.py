@@ -183,5 +183,7 @@ def test_two_of_three_voters_stand_still(three, balanced, figure, full):
 def test_both_health_checks_are_asked():
     """Opt-outs go where they can be written, checks where `allow` may be said."""
     text = (FOLDER / "haproxy.cfg").read_text()
-    asked = re.findall(r"backend (\w+)\n(?:.+\n)*?.*uri (\S+)", text)
-    assert asked == [("optouts", "/readyz?for=unsubscribe"), ("checks", "/readyz")]
+    asked = {name: re.findall(r"uri (\S+)", lines)
+             for name, lines in re.findall(r"(?m)^backend (\w+)\n((?:.+\n)*)", text)}
+    assert asked == {"optouts": ["/readyz?for=unsubscribe"], "checks": ["/readyz"],
+                     "functions": ["/readyz", "/readyz?for=unsubscribe"]}

@@ -1,0 +1,124 @@
+"""The edge table's clicks and function opt-outs, through the shipped HAProxy and nginx.
+
+A site of three cache nodes has lost its voter, so each node fails its health check and responds
+with 503. Only one of them can keep an opt-out, and the balancer must find it every time.
+"""
+
+import contextlib
+import csv
+import signal
+import socket
+from collections import Counter
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from balancers import filled, started
+from cluster import DEADLINE, Cluster, address, call, eventually
+from edge.cells import CLIENTS_PER_NODE, each, wait_at_most
+from edge.entrances import ENTRANCES
+from edge.functions import Functions
+from edge.home import Home
+from edge.protocols import DONE, web
+from edge.states import responds
+from ports import free_block
+from pretender import Last, Pretender, reply
+from scripts import needs_engine
+
+pytestmark = pytest.mark.integration
+
+BALANCERS = ("haproxy.cfg", "nginx.conf")
+CLICKS = [row for row in ENTRANCES if "click" in row.traits]
+RECIPIENTS_PER_ENTRANCE = 6
+
+
+def has_checked_all(stats_port: int) -> bool:
+    """Whether HAProxy has a health check's result for each node. Until then it assumes success."""
+    with socket.create_connection(("127.0.0.1", stats_port), DEADLINE) as stats:
+        stats.sendall(b"show stat\n")
+        return all("INI" not in row["check_status"] for row in csv.DictReader(stats.makefile()))
+
+
+@contextlib.contextmanager
+def balancer(name: str, nodes: list[Any], folder: Path) -> Iterator[SimpleNamespace]:
+    """Runs a shipped configuration without TLS. The result takes the place of a node."""
+    port = free_block()
+    folder.mkdir()
+    text = filled(name, nodes, port, None)
+    process = started(
+        name, text.replace("global\n", f"global\nstats socket 127.0.0.1:{port + 1}\n"), folder)
+    front = SimpleNamespace(http=f"127.0.0.1:{port}")
+
+    def is_ready() -> bool:
+        assert process.poll() is None, f"{name} is refused"
+        with contextlib.suppress(ConnectionError):
+            call(front.http, "GET", "/readyz")
+            return name == "nginx.conf" or has_checked_all(port + 1)
+        return False
+    try:
+        eventually(is_ready, f"{name} is ready", every=0.1)
+        yield front
+    finally:
+        process.terminate()
+        process.wait(timeout=DEADLINE)
+
+
+@needs_engine
+def test_a_cut_off_site_loses_no_click(tmp_path: Path, figure: Callable[[str], None]) -> None:
+    with Cluster(tmp_path / "dev", "--loops", "1", "--busy-wait-us", "0", caches=3) as cluster:
+        home, (dead, broken, keeper) = Home(cluster), cluster.caches
+        mail = home.add_tenant("books")
+        home.activate(Functions(cluster).stop("stop"))
+        eventually(lambda: web(keeper.http, "POST", "/f/stop/", key=mail.key).outcome == DONE,
+                   "the cache node runs the function", every=0.1)
+        # By recipient: the other live node's state, the balancer, the entrance and its request.
+        cells = {who: (state, name, row.name, row.prepare(home, mail, who))
+                 for state in ("without keys", "frozen") for name in BALANCERS for row in CLICKS
+                 for who in (address() for _ in range(RECIPIENTS_PER_ENTRANCE))}
+
+        for node in (cluster.node, dead, broken):
+            node.kill()
+        broken.run(wait=False)
+        eventually(lambda: responds(broken), "the restarted node responds")
+        eventually(lambda: call(keeper.http, "GET", "/readyz?for=unsubscribe").status == 503,
+                   "the last node fails its health check", every=0.1)
+        with contextlib.ExitStack() as stack:
+            fronts = {name: stack.enter_context(balancer(name, cluster.caches, tmp_path / name))
+                      for name in BALANCERS}
+            stack.callback(broken.signal, signal.SIGCONT)
+
+            def click_all(state: str) -> None:
+                each(lambda cell: cell[3](fronts[cell[1]]),
+                     [cell for cell in cells.values() if cell[0] == state], CLIENTS_PER_NODE)
+            click_all("without keys")
+            broken.pause()
+            click_all("frozen")
+
+        cluster.node.run()
+
+        def lost() -> list[tuple[str, str, str]]:
+            reasons = home.reasons(mail, list(cells))
+            return [cell[:3] for who, cell in cells.items() if not reasons[who]]
+        wait_at_most(lambda: not lost())
+        figure(f"{len(lost())} of {len(cells)} opt-outs lost")
+        assert not lost(), Counter(lost())
+
+
+@pytest.mark.parametrize("path", ["/u/token", "/f/stop/", "/custom/route"])
+def test_the_last_healthy_node_dies(tmp_path: Path, path: str) -> None:
+    """HAProxy must not spend every retry on that node before its next health check."""
+    def always(status: str) -> Pretender:
+        return Pretender(lambda _: Last(reply(b"", status, "Connection: close\r\n")))
+
+    with always("503 No") as one, always("503 No") as other, contextlib.ExitStack() as stack:
+        with always("200 OK") as healthy:
+            nodes = [SimpleNamespace(http=node.url.removeprefix("http://"))
+                     for node in (healthy, one, other)]
+            front = stack.enter_context(balancer("haproxy.cfg", nodes, tmp_path / "balancer"))
+            assert call(front.http, "POST", path, "").status == 200
+            assert not any(asked.path == path for asked in one.asked + other.asked)
+        assert call(front.http, "POST", path, "").status == 503
+        assert all(path in [asked.path for asked in node.asked] for node in (one, other))
