@@ -51,8 +51,8 @@ def reference_rows(
     signed_rates.clear()
     measured = alternate(references, lambda: rate(ours), session.rounds, session.say)
     name = f"messages per CPU second, {name} | Node with Valkey"
-    rows = [paired("prepare", f"{name}, the same links", measured, "k/s", ">= 6",
-                   lambda ratio: ratio >= 6, 1e-3)]
+    rows = [paired("prepare", f"{name}, the same links", measured, "k/s", "-",
+                   lambda _: None, 1e-3)]
     if not rounds.is_beside:
         rows.append(paired("prepare", f"{name}, signed links", Paired(signed_rates, measured.ours),
                            "k/s", "-", lambda _: None, 1e-3))

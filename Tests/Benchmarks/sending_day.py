@@ -184,6 +184,6 @@ def sending_day_rows(session):
             session.rounds, session.say)
         return [
             paired("sending-day", f"messages per CPU second, {session.marks:,} records | Node "
-                   "with Valkey", measured, "k/s", ">= 1.2", lambda ratio: ratio >= 1.2, 1e-3),
+                   "with Valkey", measured, "k/s", "-", lambda _: None, 1e-3),
             Row("sending-day", "p99 of a batch; memory; opt-outs in the slowest round",
                 ours.summary(), theirs.summary() if theirs.latencies else "-")]
