@@ -6,7 +6,7 @@ import NodeCatalog
 import Wire
 
 /// What a request to the admin listener addresses.
-enum AdminEndpoint: DescribedRoutes, CustomStringConvertible {
+enum AdminEndpoint: DescribedRoutes, Hashable, CustomStringConvertible {
     case route(AdminRoute)
     case get(TenantValue.Kind)
     case set(TenantValue.Kind)
@@ -23,6 +23,14 @@ enum AdminEndpoint: DescribedRoutes, CustomStringConvertible {
         title: "Quell, admin listener",
         summary: "Inspect the cluster and change its settings."
     )
+    private static let parameterRules: [AdminEndpoint: ParameterRule] = ParameterRule.all(
+        of: AdminEndpoint.self
+    )
+
+    /// Nil for a check, which is exempt.
+    var parameterRule: ParameterRule? {
+        self == .route(.check) ? nil : AdminEndpoint.parameterRules[self]
+    }
 
     var needsMember: Bool { if case .route(let route) = self { route.needsMember } else { true } }
 

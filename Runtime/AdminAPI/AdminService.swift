@@ -73,6 +73,8 @@ package final class AdminService: HTTPService {
     package var profiles: [NodeProfile] = []
     /// Link secrets that were there when the present backup was asked for.
     var linkSecretsInBackup: [UInt64] = []
+    /// The unknown names in the request that is being served.
+    private var unknownParameters: String?
 
     package init(
         config: Config,
@@ -135,7 +137,8 @@ package final class AdminService: HTTPService {
                     "This node holds a cache only. Use a node that holds all data."
                 )
             }
-            let call = Call(head, bytes)
+            var call: Call = Call(head, bytes)
+            unknownParameters = try endpoint.parameterRule?.check(&call)
             switch (endpoint, asker) {
             case (.get(let kind), .admin?): try show(kind.setting, call, into: &answer)
             case (.set(let kind), .admin(let admin)?):
@@ -160,6 +163,8 @@ package final class AdminService: HTTPService {
         }
         return .answered
     }
+
+    package func takeUnknownParameters() -> String? { unknownParameters.take() }
 
     package func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String {
         AdminEndpoint.find(bytes.extracting(head.path.range), head.method)?.row.path.description

@@ -29,6 +29,8 @@ package struct Call {
     package var isAtPreferences = false
     /// Where an answer that comes later goes.
     package var door = Call.Door.http
+    /// The body, once `parseJSON` has read it.
+    private var parsedBody: JSONValue?
 
     package init(_ head: borrowing RequestHead, _ bytes: Span<UInt8>) {
         method = head.method
@@ -59,6 +61,7 @@ package struct Call {
 
     /// The body as JSON; refuses another media type with 415 and anything malformed with 400.
     package func json() throws -> JSONValue {
+        if let parsedBody { return parsedBody }
         guard mediaType == Array("application/json".utf8) else {
             throw Refused(.unsupportedMediaType, "Send `Content-Type: application/json`.")
         }
@@ -70,6 +73,12 @@ package struct Call {
         } catch {
             throw Refused(.badRequest, "The body is not JSON: \(error).")
         }
+    }
+
+    /// The body as JSON, kept so that `json` does not parse it again; nil if `json` would throw.
+    mutating func parseJSON() -> JSONValue? {
+        parsedBody = try? json()
+        return parsedBody
     }
 }
 

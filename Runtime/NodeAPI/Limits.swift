@@ -19,6 +19,12 @@ package enum Limits {
     package static let jsonAnswerBytes = 256
     /// Bytes of an Idempotency-Key.
     package static let idempotencyKeyBytes = 256
+    /// Names in `Quell-Unknown-Parameters`: enough to find a mistake.
+    static let unknownParametersCount: Int = 16
+    /// Bytes of each of them, so that the header stays far below a proxy's 4 KiB for a head.
+    static let unknownParameterBytes: Int = 40
+    /// Tenants whose secrets are tried on a signature without `?tenant=`: 0.1 ms each for P-256.
+    package static let vouchingTenantsCount: Int = 8
     /// Recipients in one page of `GET /v1/recipients`: about 250 KB.
     package static let recipientsPageCount: Int = 1_000
 }

@@ -110,7 +110,7 @@ extension AdminRoute: DescribedRoutes {
         case .functions, .publish, .activate, .rollback, .remove, .canary, .shadow, .promote, .ban,
             .probe, .deployers, .addDeployer, .endDeployer, .prefixes, .addPrefix, .endPrefix:
             rollout
-        case .planFunction: .planFunction
+        case .planFunction: Operation.planFunction.readOnly
         case .cacheLogs:
             Operation(
                 "Fetch a function's log from the cache nodes that are connected to this node.",
@@ -356,7 +356,7 @@ extension AdminRoute: DescribedRoutes {
                     "name": .text, "digest": Shape.text.orNull, "loops": .count,
                     "answered": .count, "well": .flag,
                 ])
-            )
+            ).readOnly
         case .prefixes: .rows("prefixes", ["prefix": .text])
         case .addPrefix:
             Operation(
@@ -428,8 +428,14 @@ extension AdminRoute: DescribedRoutes {
             )
         case .addTenant:
             .addingItem(
-                .object(["name": .name], optional: ["restore": .flag.orNull]),
-                ["name": .text, "id": .text]
+                .object(
+                    ["name": .name],
+                    optional: ["restore": Shape.flag.orNull, "starter": Shape.flag.orNull]
+                ),
+                ["name": .text, "id": .text],
+                optional: [
+                    "streams": .list(.text), "key_name": .text, "key": .text, "scopes": .scopes,
+                ]
             )
         case .endTenant:
             .endingItem([
@@ -456,9 +462,13 @@ extension AdminRoute: DescribedRoutes {
             .addingItem(
                 .object(
                     ["tenant": .text, "name": .name],
-                    optional: ["class": Shape.words(["marketing", "transactional"]).orNull]
+                    optional: [
+                        "class": Shape.words(["marketing", "transactional"]).orNull,
+                        "essential": Shape.flag.orNull,
+                    ]
                 ),
-                ["tenant": .text, "name": .text, "id": .text, "class": .text]
+                ["tenant": .text, "name": .text, "id": .text, "class": .text],
+                optional: ["essential": .flag]
             )
         case .endStream: .endingItem([tenant, stream])
         case .topics:
@@ -505,7 +515,10 @@ extension AdminRoute: DescribedRoutes {
             Operation(
                 "Set a write-only secret for functions. Tenant `*` sets the default for all.",
                 json: .object(["tenant": .text, "name": .secretName, "value": .text]),
-                answer: .object(["tenant": .text, "name": .text, "set": .flag]),
+                answer: .object(
+                    ["tenant": .text, "name": .text, "set": .flag],
+                    optional: ["warning": .text]
+                ),
                 .notFound
             )
         case .endSecret:
@@ -566,12 +579,13 @@ extension Operation {
 
     fileprivate static func addingItem(
         _ body: Shape,
-        _ answer: KeyValuePairs<String, Shape>
+        _ answer: KeyValuePairs<String, Shape>,
+        optional: KeyValuePairs<String, Shape> = [:]
     ) -> Operation {
         Operation(
             "Create the resource, or restore a deleted one; a tenant only with `restore`.",
             json: body,
-            answer: .object(answer, optional: ["restored": .flag]),
+            answer: .object(answer, optional: ["restored": .flag], alsoOptional: optional),
             .notFound,
             .conflict
         )

@@ -24,6 +24,8 @@ package struct Operation: Sendable {
     var pages: [(status: Int, type: String, meaning: String)] = []
     /// The answer is the function's, whatever it is.
     var isFunctions = false
+    /// The route is a POST that changes nothing, so it may ignore `dry_run`.
+    var storesNothing: Bool = false
 
     /// JSON in, JSON out.
     package init(
@@ -54,6 +56,9 @@ package struct Operation: Sendable {
         else { return nil }
         return schema["properties"]?.members?.map(\.name)
     }
+
+    /// The same operation, marked as one that changes nothing.
+    var readOnly: Operation { with { $0.storesNothing = true } }
 
     /// The same operation with a change.
     func with(_ change: (inout Operation) -> Void) -> Operation {

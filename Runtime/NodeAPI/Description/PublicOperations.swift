@@ -40,7 +40,7 @@ extension PublicRoute: DescribedRoutes {
         case .manage: method == .post ? .manage : .managePage
         case .preferences: .preferences
         case .setPreferences: .setPreferences
-        case .manageLink: .manageLink
+        case .manageLink: Operation.manageLink.readOnly
         case .report: .report
         case .counts: .counts
         case .events: .events
@@ -142,13 +142,13 @@ extension PublicRoute: DescribedRoutes {
                 .notFound,
                 .conflict,
                 .unprocessable
-            )
+            ).readOnly
         case .imports: .importList
         case .importOrder:
             Operation(
                 "Get the first byte of each address's recipient hash, to sort a large import.",
                 answer: .object(["buckets": .text])
-            ).with { $0.body = [("text/plain", .text)] }
+            ).readOnly.with { $0.body = [("text/plain", .text)] }
         case .export:
             Operation(
                 "Export all suppression records.",
@@ -164,7 +164,7 @@ extension PublicRoute: DescribedRoutes {
         case .fillAddresses: .fillAddresses
         case .changes: .changes
         case .announceForwarder: .announceForwarder
-        case .importEchoes: .importEchoes
+        case .importEchoes: Operation.importEchoes.readOnly
         case .forwardFunction:
             Operation(
                 "Get the active version of a function of kind `forward`, for `quell forward`.",
@@ -186,7 +186,7 @@ extension PublicRoute: DescribedRoutes {
                     ["people": .list(Shape.text.orNull)],
                     optional: ["also": .list(.list(.text)), "class": .text]
                 )
-            )
+            ).readOnly
         case .functionMethods: .methods
         case .function:
             Operation("Call a deployed function.", as: "*/*", .notFound, .unprocessable)
@@ -448,6 +448,7 @@ extension Shape {
             "refs_left_out": tally, "copy_to_stream": flag, "essential": flag,
             "streams": list(text),
             "domain_rules": count, "before_consent": tally, "resubscribed": tally,
+            "unknown_scopes": tally,
             "expiring": tally, "stops_transactional": tally, "exceptions": tally,
             "warnings": list(text),
             "decisions": list(

@@ -26,6 +26,8 @@ final class HTTPConnection: Connection {
     var tenant: Int = 0
     /// Nil unless the current request has an ID.
     var trace: RequestTrace?
+    /// The value of `Quell-Unknown-Parameters` in the current response.
+    var unknownParameters: String?
     /// When a head must be whole, or silence ends, in the server's milliseconds.
     private var deadline: UInt64
     /// Silence on a connection is over sooner while its server fills.
@@ -138,6 +140,7 @@ final class HTTPConnection: Connection {
         }
         output = answer.finish()
         tenant = server.recorder?.tenant ?? 0
+        unknownParameters = server.service.takeUnknownParameters()
         if disposition == .answered { recordResponse() }
     }
 

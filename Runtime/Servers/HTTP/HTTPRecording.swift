@@ -34,8 +34,9 @@ extension HTTPConnection {
         )
     }
 
-    /// Counts and logs the response that begins at `answerStart`, and adds the request's ID to it.
+    /// Counts and logs the response that begins at `answerStart`, and adds the request's headers.
     func recordResponse() {
+        if let names = unknownParameters.take() { addField("Quell-Unknown-Parameters: \(names)") }
         guard let recorder = server.recorder else { return }
         let at: Int = answerStart + HTTPConnection.statusOffset
         let status: Int =
@@ -52,10 +53,14 @@ extension HTTPConnection {
     private func finishTrace(status: Int, _ recorder: RequestRecorder) {
         // A malformed request has not reached the service, and has no trace yet.
         let trace: RequestTrace = trace.take() ?? RequestTrace(id: recorder.newRequestID())
-        if let lineEnd = output[answerStart...].firstIndex(of: 0x0A) {
-            output.insert(contentsOf: "X-Request-Id: \(trace.id)\r\n".utf8, at: lineEnd + 1)
-        }
+        addField("X-Request-Id: \(trace.id)")
         log(trace, status: status, recorder)
+    }
+
+    /// Inserts a header line after the status line of the current response.
+    private func addField(_ line: String) {
+        guard let lineEnd = output[answerStart...].firstIndex(of: 0x0A) else { return }
+        output.insert(contentsOf: "\(line)\r\n".utf8, at: lineEnd + 1)
     }
 
     /// Logs a request whose client closed the connection first.

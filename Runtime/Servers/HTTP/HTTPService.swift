@@ -91,6 +91,11 @@ public protocol HTTPService: AnyObject {
 
     /// The pattern of a request's route for the access log, with no part of the request in it.
     func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String
+
+    /// The value of `Quell-Unknown-Parameters` for the request that was just served or begun.
+    ///
+    /// The server adds the header to the response, whichever route writes it and however late.
+    func takeUnknownParameters() -> String?
 }
 
 /// For services that stream nothing.
@@ -128,6 +133,9 @@ extension HTTPService {
 
     /// The service has no named routes.
     public func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String { "-" }
+
+    /// The service does not examine parameters.
+    public func takeUnknownParameters() -> String? { nil }
 }
 
 /// What a server may be told to do differently. The defaults are the module's limits.

@@ -35,6 +35,8 @@ final class PublicService: HTTPService {
     private let preferences: PreferenceRoutes
     private let addresses: AddressRoutes
     private var recognised: [RecognisedKey] = []
+    /// The unknown names in the request that is being served.
+    private var unknownParameters: String?
     /// The principal of the API key behind each import and job.
     var requestKeys: [Exchange: UInt64] = [:]
     /// Until when expired keys have had their running requests stopped.
@@ -146,7 +148,9 @@ final class PublicService: HTTPService {
             }
             if let refusal = asker.key.refusal(at: worker.now()) { throw refusal.refused }
             defer { remember(asker.key, for: exchange) }
-            return try imports.beginImport(Call(head, bytes), by: asker, exchange, into: &answer)
+            var call: Call = Call(head, bytes)
+            unknownParameters = try PublicRoute.imports.parameterRule?.check(&call)
+            return try imports.beginImport(call, by: asker, exchange, into: &answer)
         } catch let refused as Refused {
             refuse(refused, into: &answer)
         } catch {
@@ -190,7 +194,8 @@ final class PublicService: HTTPService {
             let (route, asker) = try admitted(head, bytes)
             if let refusal = asker?.key.refusal(at: worker.now()) { throw refusal.refused }
             defer { if let asker { remember(asker.key, for: exchange) } }
-            let call = Call(head, bytes)
+            var call: Call = Call(head, bytes)
+            unknownParameters = try route.parameterRule?.check(&call)
             if route == .function {
                 guard let place = place(of: call.path.span) else { throw Refused.noPath }
                 return try functions.function(
@@ -229,6 +234,8 @@ final class PublicService: HTTPService {
         }
         return .answered
     }
+
+    func takeUnknownParameters() -> String? { unknownParameters.take() }
 
     func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String {
         if let challenges, ChallengeService.matches(head, bytes) {
