@@ -112,6 +112,11 @@ package struct SettingsPlan {
     package var shortened: [String] { warned(isPermanent: false) }
     /// Settings that will be turned on, and cannot be turned off again.
     package var permanent: [String] { warned(isPermanent: true) }
+    /// Streams that will no longer be essential, such as `acme/account`.
+    package var noLongerEssential: [String] {
+        changes.flatMap(\.differences).filter { $0.setting == "essential" && $0.old.bool == true }
+            .map { $0.names.joined(separator: "/") }
+    }
 
     private func warned(isPermanent: Bool) -> [String] {
         changes.flatMap { step -> [String] in

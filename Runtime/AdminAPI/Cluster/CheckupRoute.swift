@@ -69,6 +69,17 @@ extension AdminService {
                 }
             }
             json.endArray()
+            json.key("essential_with_topics")
+            json.beginArray()
+            for tenant in tenants {
+                for stream in tenant.streams.all where isEssentialWithTopics(stream, of: tenant) {
+                    json.beginObject()
+                    json.field("tenant", String(decoding: tenant.name, as: UTF8.self))
+                    json.field("name", String(decoding: stream.name, as: UTF8.self))
+                    json.endObject()
+                }
+            }
+            json.endArray()
             json.key("unmet_preconditions")
             json.preconditions(unmet)
             json.key("expiring_keys")
@@ -83,6 +94,11 @@ extension AdminService {
             json.endArray()
             json.endObject()
         }
+    }
+
+    private func isEssentialWithTopics(_ stream: KnownStream, of tenant: KnownTenant) -> Bool {
+        !stream.isDeleted && tenant.kind(of: stream) == .essential
+            && stream.topics.all.contains { !$0.isDeleted }
     }
 
     /// Whether a stream may carry password resets, and an unsubscribe can stop it.

@@ -58,19 +58,22 @@ extension AdminService {
                 "A cluster can have at most \(tenantsLimit) tenants; delete one that is unused."
             )
         }
+        let own: Setting
+        let keys: [(Setting, final: Bool)]
         if let known {
             try refuseOther(text(known.name) == name, "tenant")
-            return try add(setting(of: known), with: linkKeys(of: id), request, fields: fields)
+            (own, keys) = (try setting(of: known), linkKeys(of: id))
+        } else {
+            let secret = try clusterSecret()
+            let tenantName = Setting.tenant(id, name: name, sealedPepper: []).registerName
+            let pepper = secret.seal(secret.pepper(of: id), for: .pepper, register: tenantName)
+            own = .tenant(id, name: name, sealedPepper: pepper)
+            keys = [(freshLinkKey(of: id, secret), final: false)]
         }
-        let secret = try clusterSecret()
-        let tenantName = Setting.tenant(id, name: name, sealedPepper: []).registerName
-        let pepper = secret.seal(secret.pepper(of: id), for: .pepper, register: tenantName)
-        return try add(
-            .tenant(id, name: name, sealedPepper: pepper),
-            with: [(freshLinkKey(of: id, secret), final: false)],
-            request,
-            fields: fields
-        )
+        guard try body.flag("starter") else {
+            return try add(own, with: keys, request, fields: fields)
+        }
+        return try addStarter(id, own, linkKeys: keys, request, fields: fields)
     }
 
     func streams(_ call: Call, into answer: inout HTTPAnswer) throws {
@@ -118,11 +121,24 @@ extension AdminService {
             }
         }
         let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
-        return try add(setting, request) { json in
+        let isEssential: Bool? = body["essential"]?.bool
+        var more: [(Setting, final: Bool)] = []
+        // Until the cluster has the feature, no stream is essential, so `false` has nothing to do.
+        if try body.flag("essential") || isEssential == false && catalog.has(.essentialStreams) {
+            var wanted: SettingRequest = SettingRequest(body)
+            wanted.scope = Scope(stream: id, topic: .any)
+            wanted.streamClass = streamClass
+            wanted.format = catalog.format
+            let values: [TenantValue] =
+                try TenantValue.Kind.essential.setting.outcome(of: wanted).values
+            more = values.map { (.tenantValue(tenant.id, $0), final: false) }
+        }
+        return try add(setting, with: more, request) { json in
             json.field("tenant", text(tenant.name))
             json.field("name", name)
             json.field("id", String(id.raw, radix: 16))
             json.field("class", streamClass.name)
+            if let isEssential { json.field("essential", isEssential) }
         }
     }
 
@@ -430,7 +446,7 @@ extension AdminService {
 extension JSONWriter {
     fileprivate mutating func scopes(_ scopes: KeyScopes) { strings("scopes", scopes.words) }
 
-    fileprivate mutating func strings(_ name: StaticString, _ all: [String]) {
+    mutating func strings(_ name: StaticString, _ all: [String]) {
         key(name)
         beginArray()
         for one in all { string(one) }

@@ -57,6 +57,7 @@ extension Operation {
             "tenants": .list(.object(["name": .text, "public_url": .text])),
             "assumed_forwarders": .list(.text),
             "stoppable_streams": .list(.object(["tenant": .text, "name": .text, "class": .text])),
+            "essential_with_topics": .list(.object(["tenant": .text, "name": .text])),
             "expiring_keys": .list(.object(["tenant": .text, "name": .text, "expires": .time])),
             "unmet_preconditions": .list(.unmet),
         ])

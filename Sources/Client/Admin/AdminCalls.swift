@@ -131,6 +131,8 @@ public struct Changed: Sendable {
     package var generation: Int64?
     /// The functions that read the secret which the request has deleted.
     package var usedBy: [String] = []
+    /// A consequence of the change that the operator may not expect.
+    package var warning: String?
 }
 
 extension QuellClient {
@@ -155,6 +157,25 @@ extension QuellClient {
     /// Adds a tenant with its own pepper and token key.
     public func addTenant(_ name: String) throws(ClientError) -> Changed {
         try change(Request(post: "/v1/tenants") { $0.field("name", name) })
+    }
+
+    /// Adds a tenant with a marketing stream, an essential stream and the API key `app`.
+    package func addStarterTenant(_ name: String) throws(ClientError) -> MintedKey {
+        var request: Request = Request(post: "/v1/tenants") { json in
+            json.field("name", name)
+            json.field("starter", true)
+        }
+        request.isRepeatable = false
+        let json: JSONValue = try ask(request)
+        guard let key = json["key"]?.string else {
+            throw .refused(
+                status: 409,
+                title: "Conflict",
+                detail: "This node's release has no starter, so it added no streams and no key to "
+                    + "the tenant. Upgrade the node, and run the command again."
+            )
+        }
+        return MintedKey(key: key, json: json.text)
     }
 
     /// Restores a deleted tenant with its records, links, API keys and secrets.
@@ -303,7 +324,8 @@ extension QuellClient {
             json: json.text,
             isRestored: json["restored"]?.bool ?? false,
             generation: json["generation"]?.integer,
-            usedBy: json["used_by"]?.array?.compactMap(\.string) ?? []
+            usedBy: json["used_by"]?.array?.compactMap(\.string) ?? [],
+            warning: json["warning"]?.string
         )
     }
 }

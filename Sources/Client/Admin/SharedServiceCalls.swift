@@ -15,6 +15,8 @@ package struct Checkup: Sendable {
     package let assumedForwarders: [String]
     /// Streams whose password resets an unsubscribe can stop.
     package let stoppableStreams: [(tenant: String, name: String, isMarketing: Bool)]
+    /// Essential streams that have topics.
+    package let essentialWithTopics: [(tenant: String, name: String)]
     /// What the cluster lacks for its active functions.
     package let unmetPreconditions: [HealthRow]
 }
@@ -89,6 +91,9 @@ extension QuellClient {
             assumedForwarders: (json["assumed_forwarders"]?.array ?? []).compactMap(\.string),
             stoppableStreams: (json["stoppable_streams"]?.array ?? []).map {
                 (text($0, "tenant"), text($0, "name"), text($0, "class") == "marketing")
+            },
+            essentialWithTopics: (json["essential_with_topics"]?.array ?? []).map {
+                (text($0, "tenant"), text($0, "name"))
             },
             unmetPreconditions: (json["unmet_preconditions"]?.array ?? []).map(HealthRow.init)
         )

@@ -47,6 +47,9 @@ enum ExposureCheck {
         for tenant in checkup.tenants where !tenant.publicURL.hasPrefix("https://") {
             found.append(notHTTPS(tenant.publicURL, of: "tenant " + tenant.name))
         }
+        if !checkup.essentialWithTopics.isEmpty {
+            found.append(essentialWithTopics(subject(checkup.essentialWithTopics)))
+        }
         return found + notes(about: checkup) + preconditions(of: checkup)
     }
 
@@ -64,14 +67,30 @@ enum ExposureCheck {
         return found
     }
 
+    /// The note about essential streams that have topics.
+    static func essentialWithTopics(_ subject: String) -> Finding {
+        Finding(
+            kind: .note,
+            problem: "\(subject) is essential but has topics, and a recipient who leaves one of "
+                + "them is also denied in checks without a topic, such as for password resets",
+            next: "send password resets in an essential stream that has no topics",
+            cause: "essential_with_topics"
+        )
+    }
+
+    /// Names the first few of these streams.
+    private static func subject(_ streams: [(tenant: String, name: String)]) -> String {
+        let names: [String] = streams.prefix(5).map { "\($0.name) of \($0.tenant)" }
+        let others: String = streams.count > 5 ? " (and \(streams.count - 5) more)" : ""
+        return "stream \(names.joined(separator: " and "))\(others)"
+    }
+
     /// At most two notes, however many tenants there are.
     private static func notes(about checkup: Checkup) -> [Finding] {
         [true, false].compactMap { (isMarketing: Bool) -> Finding? in
             let streams = checkup.stoppableStreams.filter { $0.isMarketing == isMarketing }
             guard !streams.isEmpty else { return nil }
-            let names: [String] = streams.prefix(5).map { "\($0.name) of \($0.tenant)" }
-            let others: String = streams.count > 5 ? " (and \(streams.count - 5) more)" : ""
-            let subject: String = "stream \(names.joined(separator: " and "))\(others)"
+            let subject: String = ExposureCheck.subject(streams.map { ($0.tenant, $0.name) })
             return isMarketing
                 ? Finding(
                     kind: .note,

@@ -101,6 +101,13 @@ struct FirstConfiguration: ParsableArguments {
         guard unsafe chmod(place, 0o644) == 0 else {
             throw Failure(.configuration, "\(place): its mode cannot be set; check the directory")
         }
+        if settings.contains(where: { $0.0 == .insecureListen }) {
+            note(
+                "warning: the configuration has `insecure_listen: true`, so API keys and addresses "
+                    + "cross the network unencrypted; set `tls_cert` and `tls_key`, or keep the "
+                    + "ports on a private network"
+            )
+        }
         print(
             "This node's configuration is in \(place), and its keys are in \(keys).\nNext:",
             piped: "\(place)  is this node's configuration; \(keys) has its keys"

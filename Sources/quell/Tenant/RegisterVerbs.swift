@@ -104,6 +104,18 @@ struct TenantOptions: ParsableArguments {
             throw Failure.unknown("stream", named: stream)
         }
     }
+
+    /// Warns if a stream is essential and has topics; never fails, as the change is already made.
+    func warnOfTopics(ifEssential stream: String, of tenant: String) {
+        func rows(_ member: StaticString) -> [ResponseRow] {
+            (try? register.rows(member, at: "/v1/\(member)", tenant: tenant))?.rows ?? []
+        }
+        guard rows("streams").contains(where: { $0["name"] == stream && $0.flag("essential") }),
+            rows("topics").contains(where: { $0["stream"] == stream && !$0.flag("deleted") })
+        else { return }
+        let finding: Finding = ExposureCheck.essentialWithTopics("stream \(stream)")
+        note("warning: \(finding.problem); \(finding.next ?? "")")
+    }
 }
 
 extension Changed {
@@ -130,18 +142,42 @@ struct TenantVerb: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
             abstract: "Add a tenant: a sender with its own streams, keys and records.",
-            discussion: "EXAMPLE\n  quell tenant add acme"
+            discussion: "EXAMPLE\n  quell tenant add acme --starter >app.key"
         )
         @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
         var name: String
+        @Flag(
+            name: .long,
+            help: """
+                Also add the stream `marketing`, the essential stream `transactional` and the API \
+                key `app` with the scopes check and link. Prints the key once.
+                """
+        )
+        var starter: Bool = false
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
-            let done = try options.call { client throws(ClientError) in
-                try client.addTenant(name)
+            if starter {
+                try addStarter()
+            } else {
+                let done = try options.call { client throws(ClientError) in
+                    try client.addTenant(name)
+                }
+                TenantVerb.report(done, name, options)
             }
-            TenantVerb.report(done, name, options)
             options.noteUnreachedMembers("This tenant's links get 503 there until it reconnects.")
+        }
+
+        /// Prints only the key on standard output, as `quell key add` does.
+        private func addStarter() throws(Failure) {
+            let made: MintedKey = try options.call { client throws(ClientError) in
+                try client.addStarterTenant(name)
+            }
+            print(options.json ? made.json : made.key)
+            note(
+                "tenant \(name) has the stream marketing, the essential stream transactional and "
+                    + "the API key app. Store the key now; Quell cannot show it again."
+            )
         }
     }
 
@@ -285,6 +321,7 @@ struct StreamVerb: ParsableCommand {
             let kind: String = essential ? "\(streamClass), essential" : streamClass
             let subject: String = "stream \(name) (\(kind)) of \(tenant)"
             options.register.say(done, "\(subject) is \(done.outcomeOfAdding)")
+            if essential { options.warnOfTopics(ifEssential: name, of: tenant) }
             guard givenClass == nil, !done.isRestored else { return }
             note(
                 "note: a stream's class cannot be changed; for mail such as password resets, add "

@@ -106,6 +106,12 @@ struct SettingsVerb: ParsableCommand {
             }
             if !unrelated, let cause = plan.suspectedRename { try refuse(cause) }
             if !unrelated, let warning = plan.suspectedCopy { note("warning: \(warning)") }
+            for stream in plan.noLongerEssential {
+                note(
+                    "warning: the stream \(stream) will no longer be essential, so its unsubscribe "
+                        + "link will stop it; to prevent that, give it `essential: true`"
+                )
+            }
             if !dryRun {
                 try confirm(plan)
                 try plan.apply(to: client)

@@ -63,6 +63,7 @@ struct SetStream: ParsableCommand {
                 try client.requireEssentialStreams()
                 return try client.setEssential(tenant: tenant, stream: name, essential)
             }
+            if essential { labels.options.warnOfTopics(ifEssential: name, of: tenant) }
             if labels.isEmpty { return labels.options.register.say(done, "updated \(name)") }
         }
         try labels.set(stream: name, topic: nil)

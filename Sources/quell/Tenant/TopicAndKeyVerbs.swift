@@ -30,6 +30,7 @@ struct TopicVerb: ParsableCommand {
                 try client.addTopic(tenant: tenant, stream: stream, name: name)
             }
             options.register.say(done, "topic \(name) of \(stream) is \(done.outcomeOfAdding)")
+            options.warnOfTopics(ifEssential: stream, of: tenant)
         }
     }
 
