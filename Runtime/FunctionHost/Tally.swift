@@ -58,6 +58,7 @@ public final class Tally: Sendable {
     private let events = InlineArray<10, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
     /// By `DenialReason`: three of Quell's, 32 declared ones and 16 missing attributes.
     private let denials = InlineArray<51, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
+    private let ambiguousNanos: Atomic<UInt64> = Atomic<UInt64>(0)
     private let last = Atomic<UInt8>(.max)
     /// Who was answered first; 0 for nobody.
     private let firstSender = Atomic<UInt64>(0)
@@ -138,6 +139,12 @@ public final class Tally: Sendable {
     /// Reported events of which this became.
     public func events(_ outcome: EventOutcome) -> UInt64 {
         events[outcome.rawValue].load(ordering: .relaxed)
+    }
+
+    /// The boot time of the last signed request whose tenant was in doubt; 0 if there was none.
+    package var lastAmbiguousNanos: UInt64 {
+        get { ambiguousNanos.load(ordering: .relaxed) }
+        set { ambiguousNanos.store(newValue, ordering: .relaxed) }
     }
 
     /// Calls, failed ones too.

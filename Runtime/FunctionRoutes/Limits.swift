@@ -12,8 +12,6 @@ enum Limits {
     /// How many times a function's `request_bytes` a batch of Mandrill may have: for `webhook` that
     /// is 16 MiB: 1,000 events of 16 KiB, each with about 30 opens and clicks of its message.
     static let mandrillPartsCount: Int = 4
-    /// Tenants whose secrets are held against one signature: a P-256 key takes 0.1 ms each.
-    static let vouchingTenantsCount = 8
     /// Seconds for which a signature over a time counts: Mailgun repeats a report for 8 hours.
     static let signatureSeconds: UInt64 = 86_400
     /// Writes of one request to a function on their way at once: a tenth of a gate.

@@ -5,8 +5,9 @@
 //                     secret fits is the one whose people are suppressed
 //     anybody         with `proof: function`, for the manifest's tenant; API keys are not read
 //
-// Services do not send a tenant's name. Where several tenants have set the same secret, the first
-// whose key fits counts; with more than a few of them the URL must name one: `?tenant=acme`.
+// Providers do not send a tenant's name, so the URL should: `?tenant=acme`. Without it, a signature
+// counts only if it fits exactly one tenant. If it fits several, or may fit one of the tenants that
+// the node has no time to try, the node responds with 503 so that the provider keeps the event.
 // Whoever looks after the function hears in its log why a signature did not count.
 
 import Cluster
@@ -33,6 +34,8 @@ private struct PresentedSignature {
     let secret: String
     /// Whether this value of the secret fits.
     let fits: (_ secret: [UInt8], _ tenant: KnownTenant) -> Bool
+    /// False if the signature is too old for any secret to fit.
+    var isFresh: Bool = true
     /// For the function's log when none does.
     var advice = ""
     /// If the signature may be genuine but its certificate is not stored: how to store it.
@@ -41,6 +44,29 @@ private struct PresentedSignature {
     init(secret: String, fits: @escaping (_ secret: [UInt8], _ tenant: KnownTenant) -> Bool) {
         self.secret = secret
         self.fits = fits
+    }
+}
+
+/// A request's signature of one kind, and the tenants to try it with.
+private struct SignatureTrial {
+    let proof: CallerProof
+    let signature: PresentedSignature
+    let tenants: [KnownTenant]
+    /// More tenants have set the secret than are tried.
+    let isPartial: Bool
+
+    func fits(_ tenant: KnownTenant) -> Bool {
+        guard signature.isFresh, let value = tenant.secrets[signature.secret] else { return false }
+        return signature.fits(value, tenant)
+    }
+
+    func missingCertificate(_ tenant: KnownTenant) -> String? {
+        guard let value = tenant.secrets[signature.secret] else { return nil }
+        return signature.missingCertificate?(value, tenant)
+    }
+
+    func keys(of tenant: KnownTenant) -> Set<[UInt8]> {
+        proof.keys(in: tenant.secrets[signature.secret] ?? [])
     }
 }
 
@@ -84,7 +110,8 @@ extension FunctionService {
 
     /// Whose signature a request without a key brings.
     ///
-    /// - Throws: 401 where there is none that fits; 503, which SNS retries, for a new certificate.
+    /// - Throws: 401 where there is none that fits; 503, which providers retry, for a new
+    ///   certificate and where the tenant is in doubt.
     func vouched(
         _ name: [UInt8],
         _ call: Call,
@@ -92,43 +119,115 @@ extension FunctionService {
         _ bytes: Span<UInt8>
     ) throws(Refused) -> FunctionCaller {
         let proofs = functions.proofs(name)
-        var isSigned: Bool = false
+        var trials: [SignatureTrial] = []
+        var unset: [CallerProof] = []
         for proof in proofs {
             guard let secret = proof.secret, isClaimed(proof, head, bytes) else { continue }
-            if holders(of: secret, call).isEmpty {
-                functions.note(name, "refused a request without a key; \(secret) is not set")
-                // Amazon SNS sends its Basic credentials only after a 401.
-                if !proof.signingHeaders.isEmpty, !proof.isAmazons { isSigned = true }
-                continue
-            }
-            guard let claim = claim(proof, call, head, bytes) else { continue }
-            for tenant in holders(of: claim.secret, call) {
-                guard let value = tenant.secrets[claim.secret], claim.fits(value, tenant) else {
-                    continue
-                }
-                let sender = Sender(service: claim.secret, of: tenant.id)
-                return FunctionCaller(tenant: tenant, sender: sender)
-            }
-            for tenant in holders(of: claim.secret, call) {
-                guard let value = tenant.secrets[claim.secret],
-                    let advice = claim.missingCertificate?(value, tenant)
-                else { continue }
-                functions.note(name, advice)
-                functions.count(name, 1, as: .unverified)
-                throw Refused(
-                    .unavailable,
-                    "The signing certificate is not stored yet; see `quell fn logs`. Send it again."
+            let tenants: [KnownTenant] = holders(of: secret, call)
+            if tenants.isEmpty {
+                unset.append(proof)
+            } else if let signature = claim(proof, call, head, bytes) {
+                let isPartial: Bool =
+                    call.parameter("tenant") == nil
+                    && worker.catalog.tenantsCount(.hasSecret(secret)) > tenants.count
+                trials.append(
+                    SignatureTrial(
+                        proof: proof,
+                        signature: signature,
+                        tenants: tenants,
+                        isPartial: isPartial
+                    )
                 )
             }
-            isSigned = true
-            functions.note(
-                name,
-                "refused a signature that does not match \(claim.secret)"
-                    + (claim.advice.isEmpty ? "" : "; \(claim.advice)")
+        }
+        for trial in trials {
+            guard let tenant = trial.tenants.first(where: trial.fits) else { continue }
+            let secret: String = trial.signature.secret
+            if let other = rival(of: tenant, keys: trial.keys(of: tenant), in: trials) {
+                let names: [String] = [tenant, other].map {
+                    String(decoding: $0.name, as: UTF8.self)
+                }
+                throw ambiguous(name, "\(secret) fits both \(names[0]) and \(names[1])")
+            }
+            return FunctionCaller(tenant: tenant, sender: Sender(service: secret, of: tenant.id))
+        }
+        throw refusal(name, after: trials, unset: unset)
+    }
+
+    /// Another tenant that the request may be for.
+    ///
+    /// Of the tenants that were not tried, only those with one of the signer's `keys` can fit.
+    private func rival(
+        of signer: KnownTenant,
+        keys: Set<[UInt8]>,
+        in trials: [SignatureTrial]
+    ) -> KnownTenant? {
+        for trial in trials {
+            var others: [KnownTenant] = trial.tenants
+            if trial.isPartial {
+                let all: [KnownTenant] = worker.catalog.tenants(.hasSecret(trial.signature.secret))
+                others += all.dropFirst(others.count).filter {
+                    !keys.isDisjoint(with: trial.keys(of: $0))
+                }
+            }
+            for other in others where other.id != signer.id {
+                if trial.fits(other) || trial.missingCertificate(other) != nil { return other }
+            }
+        }
+        return nil
+    }
+
+    /// Logs and counts a request that fits none of the tenants that were tried.
+    private func refusal(
+        _ name: [UInt8],
+        after trials: [SignatureTrial],
+        unset: [CallerProof]
+    ) -> Refused {
+        for secret in unset.compactMap(\.secret) {
+            functions.note(name, "refused a request without a key; \(secret) is not set")
+        }
+        for trial in trials {
+            guard let advice = trial.tenants.compactMap(trial.missingCertificate).first else {
+                continue
+            }
+            functions.note(name, advice)
+            functions.count(name, 1, as: .unverified)
+            return Refused(
+                .unavailable,
+                "The signing certificate is not stored yet; see `quell fn logs`. Send it again."
             )
         }
-        if isSigned { functions.count(name, 1, as: .refused) }
-        throw .noProof(proofs)
+        let unauthorized: Refused = .noProof(functions.proofs(name))
+        if let trial = trials.first(where: { $0.isPartial && $0.signature.isFresh }) {
+            let cause: String =
+                "more than \(trial.tenants.count) tenants have set \(trial.signature.secret)"
+            let doubt: Refused = ambiguous(name, cause)
+            // Amazon SNS sends its Basic credentials only after a 401.
+            return trial.proof.isAmazons ? unauthorized : doubt
+        }
+        for signature in trials.map(\.signature) {
+            functions.note(
+                name,
+                "refused a signature that does not match \(signature.secret)"
+                    + (signature.advice.isEmpty ? "" : "; \(signature.advice)")
+            )
+        }
+        // For the same reason, a first request of Amazon SNS is no failure.
+        let isSigned: Bool = unset.contains { !$0.signingHeaders.isEmpty && !$0.isAmazons }
+        if isSigned || !trials.isEmpty { functions.count(name, 1, as: .refused) }
+        return unauthorized
+    }
+
+    /// Logs and counts a request whose tenant is in doubt, and raises the finding.
+    private func ambiguous(_ name: [UInt8], _ cause: String) -> Refused {
+        noteRefusal(name, "\(cause); add ?tenant=NAME to the webhook URL")
+        functions.noteAmbiguousTenant(name, atNanos: worker.now().bootNanos)
+        var refused: Refused = Refused(
+            .unavailable,
+            "The signature does not identify one tenant. Add `?tenant=NAME` to the webhook URL."
+        )
+        refused.retrySeconds = 2
+        return refused
     }
 
     /// How much of a body may be read for its signature; 0 where the head shows that none can fit.
@@ -167,7 +266,8 @@ extension FunctionService {
     /// Tenants that have set a secret, or the one that the URL names.
     private func holders(of secret: String, _ call: Call) -> [KnownTenant] {
         guard let named = call.parameter("tenant") else {
-            return worker.catalog.tenants(.hasSecret(secret), atMost: Limits.vouchingTenantsCount)
+            let most: Int = NodeAPI.Limits.vouchingTenantsCount
+            return worker.catalog.tenants(.hasSecret(secret), atMost: most)
         }
         return worker.catalog.tenants(.named(named)).filter {
             !$0.isDeleted && $0.secrets[secret] != nil
@@ -201,12 +301,11 @@ extension FunctionService {
         case .mailgun(let secret):
             guard body.count <= Limits.signedMessageBytes, let signature = MailgunSignature(body)
             else { return nil }
-            let isFresh = isRecent(signature.seconds, nowMillis: worker.now().wallMillis)
-            return PresentedSignature(secret: secret) { key, _ in
-                isFresh
-                    && ServiceSignature.hmac(of: signature.signedText, key: key)
-                        .isSaid(by: signature.said)
+            var claim = PresentedSignature(secret: secret) { key, _ in
+                ServiceSignature.hmac(of: signature.signedText, key: key).isSaid(by: signature.said)
             }
+            claim.isFresh = isRecent(signature.seconds, nowMillis: worker.now().wallMillis)
+            return claim
         case .sns(let topics, let certificate):
             guard body.count <= Limits.signedMessageBytes, let message = SNSMessage(body)
             else { return nil }
@@ -216,9 +315,9 @@ extension FunctionService {
             for name in proof.signingHeaders { said.append(head.value(of: name, in: bytes) ?? []) }
             let signature = SvixSignature(id: said[0], time: said[1], header: said[2], body: body)
             let isFresh = signature.seconds.map { isRecent($0, nowMillis: worker.now().wallMillis) }
-            return PresentedSignature(secret: secret) { keys, _ in
-                isFresh == true && signature.fits(keys)
-            }
+            var claim = PresentedSignature(secret: secret) { keys, _ in signature.fits(keys) }
+            claim.isFresh = isFresh == true
+            return claim
         case .postal(let secret):
             let said = head.value(of: proof.signingHeaders[0], in: bytes) ?? []
             return PresentedSignature(secret: secret) { key, _ in

@@ -116,6 +116,9 @@ enum Limits {
     static let stateEndMillis = 1_000
     /// Nanoseconds between two lines of the log about events that a function did not understand.
     static let unreadEventsNanos: UInt64 = 60_000_000_000
+    /// Nanoseconds for which a webhook without a clear tenant is a finding: an hour, so that the
+    /// provider's first retries keep it raised.
+    static let ambiguousWebhookNanos: UInt64 = 3_600_000_000_000
     /// Nanoseconds between two lines of the log about strangers at the peer port: 1,440 a day.
     static let strangersNanos: UInt64 = 60_000_000_000
     /// Nanoseconds for every serving loop to answer a probe: a turn each.

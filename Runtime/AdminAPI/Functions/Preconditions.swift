@@ -134,7 +134,7 @@ extension AdminService {
         }
     }
 
-    private var runningVersions: [FunctionVersion] {
+    var runningVersions: [FunctionVersion] {
         let all: [Activation] = catalog.activations.map(\.activation).sorted { $0.name < $1.name }
         return all.flatMap { (activation: Activation) -> [FunctionVersion] in
             let running: [ArtifactDigest?] = [activation.digest, activation.trial?.digest]

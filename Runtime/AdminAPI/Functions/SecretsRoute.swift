@@ -44,8 +44,32 @@ extension AdminService {
             [(.secret(place.id, name: name, sealed: sealed), final: false)],
             by: admin,
             exchange,
-            SecretPlace.reply(name, place, "set")
+            SecretPlace.reply(name, place, "set", warning: ambiguity(of: value, name, at: place))
         )
+    }
+
+    /// A warning if signed webhooks will need `?tenant=` once a tenant has this secret.
+    private func ambiguity(of value: [UInt8], _ name: String, at place: SecretPlace) -> String? {
+        let proofs: [CallerProof] = runningVersions.flatMap(\.grants.callers)
+            .filter { $0.secret == name }
+        guard place.id != .everybody, !proofs.isEmpty else { return nil }
+        let most: Int = NodeAPI.Limits.vouchingTenantsCount
+        let others: [KnownTenant] = catalog.tenants(.hasSecret(name), atMost: most + 1)
+            .filter { $0.id != place.id }
+        let advice: String = "add ?tenant=NAME to each tenant's webhook URL"
+        guard others.count < most else {
+            return "more than \(most) tenants have set \(name), so a signed request that names no "
+                + "tenant may be refused; \(advice)"
+        }
+        for other in others {
+            let theirs: [UInt8] = other.secrets[name] ?? []
+            if proofs.allSatisfy({ $0.keys(in: value).isDisjoint(with: $0.keys(in: theirs)) }) {
+                continue
+            }
+            return "the tenant \(String(decoding: other.name, as: UTF8.self)) has the same "
+                + "\(name), so a signed request that names no tenant gets 503; \(advice)"
+        }
+        return nil
     }
 
     /// Forgets a value; the name may be set again.
@@ -91,12 +115,14 @@ private struct SecretPlace {
         _ name: String,
         _ place: SecretPlace,
         _ word: StaticString,
-        usedBy functions: [String] = []
+        usedBy functions: [String] = [],
+        warning: String? = nil
     ) -> AdminAnswer {
         .object { json in
             json.field("tenant", place.name)
             json.field("name", name)
             json.field(word, true)
+            if let warning { json.field("warning", warning) }
             guard !functions.isEmpty else { return }
             json.key("used_by")
             json.beginArray()

@@ -331,6 +331,17 @@ final class HealthWatch {
                     + "\(state.name)` names the group and the stream"
                 add(.note, "inferred_scope", problem, next)
             }
+            if let last: UInt64 = state.version?.tally.lastAmbiguousNanos, last > 0,
+                node.now().bootNanos < last + Limits.ambiguousWebhookNanos
+            {
+                let problem: String =
+                    "function \(state.name) on \(name) refused a signed request in the last hour, "
+                    + "because it could not tell the tenant"
+                let next: String =
+                    "add ?tenant=NAME to each webhook URL; `quell fn logs \(state.name)` names "
+                    + "the secret"
+                add(.warning, "webhook_tenant", problem, next)
+            }
             guard let why: String = state.problem else { continue }
             let problem: String = "function \(state.name) on \(name): \(why)"
             add(.warning, "function", problem, "see `quell fn status`")

@@ -328,6 +328,12 @@ package final class LoopFunctions {
         of(tenant).preferences?.state.version?.log.note(text)
     }
 
+    /// Records that a signed request's tenant was in doubt, for the node's findings.
+    package func noteAmbiguousTenant(_ name: [UInt8], atNanos now: UInt64) {
+        guard let tally: Tally = direct[name]?.state.version?.tally else { return }
+        tally.lastAmbiguousNanos = now
+    }
+
     /// Counts events that the node decided about itself.
     package func count(_ name: [UInt8], _ times: Int, as outcome: EventOutcome) {
         direct[name]?.state.version?.tally.add(times, to: outcome)

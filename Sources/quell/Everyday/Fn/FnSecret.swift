@@ -45,6 +45,7 @@ struct FnSecret: ParsableCommand {
                 try client.setSecret(tenant: tenant, name: name, value: value)
             }
             options.register.say(done, "\(name) is set")
+            if let warning = done.warning { note("warning: \(warning)") }
             guard tenant != "*" else { return }
             note(
                 "note: functions see this secret only in requests that are authenticated for "
