@@ -2,6 +2,7 @@
 //
 //     to a sealed mailbox     its person: anything to `u...`, a dead address by `b...` alone
 //     a complaint             the person of a link or a sealed mailbox that it quotes
+//     a bounce elsewhere      the same, but only as a soft bounce, since links get forwarded
 //     "unsubscribe"           the author, where our mail server vouches; the person of what it
 //                             quotes, unless that may be a copy of somebody else's message
 
@@ -80,7 +81,13 @@ extension InboundMailService {
         switch reading.kind {
         case .noise: return .nothing("automatic message, ignored")
         case .other: return .review
-        case .deadAddress, .bounce: return .nothing("unverified bounce, ignored")
+        case .deadAddress, .bounce:
+            let ignored: MailVerdict = .nothing("unverified bounce, ignored")
+            guard reading.kind == .deadAddress || reading.isSoftBounce else { return ignored }
+            let links: [LinkClaims] = quoted(in: reading)
+            guard let claims = links.first(where: { isAbout($0.person, reading) }) ?? links.first
+            else { return unless(reading, ignored) }
+            return suppress(claims, .doubtfulBounce)
         case .complaint:
             if let claims = quoted(in: reading).first { return suppress(claims, .complaint) }
             // A 5xx would end the provider's reports.

@@ -189,19 +189,35 @@ def test_probation_is_said(fresh):
 
 
 def test_a_forged_bounce_suppresses_nobody(mailed):
-    """Neither by an address that is not sealed, nor by another that is, nor by a quoted link."""
+    """Neither by an address that is not sealed, nor by another that is, nor by a false link."""
     person = address()
     made = link(mailed, person)
     quoted = f"To: {person}\nList-Unsubscribe: {made['headers']['List-Unsubscribe']}"
     dead = bounce("550 5.1.1 User unknown", "5.1.1", quoted)
     box = mailbox(made)
-    assert hand(mailed, dead, f"bounces@{DOMAIN}") == [250]
+    false_link = f"To: {person}\nList-Unsubscribe: <{made['url'][:-20]}{'A' * 20}>"
+    assert hand(mailed, bounce("550 5.1.1 User unknown", "5.1.1", false_link, person),
+                f"bounces@{DOMAIN}") == [250]
     assert hand(mailed, dead, box) == [250]
     assert hand(mailed, dead, "b" + box[1:]) == [550]
     path = made["return_path"]
     other = "a" if path[20] != "a" else "b"
     assert hand(mailed, dead, path[:20] + other + path[21:]) == [550]
     assert not reasons(mailed, person)
+
+
+@pytest.mark.parametrize("envelope", [f"bounces@{DOMAIN}", "prvs=1234abcdef={}"])
+@pytest.mark.parametrize("reply, status, is_soft", [
+    ("550 5.1.1 User unknown", "5.1.1", True), ("552 5.2.2 Mailbox full", "5.2.2", True),
+    ("554 5.7.1 Message rejected as spam", "5.7.1", False)])
+def test_a_bounce_at_another_return_path(mailed, envelope, reply, status, is_soft):
+    """A quoted link identifies the recipient, but never makes a bounce hard."""
+    person = address()
+    made = link(mailed, person)
+    quoted = f"To: {person}\nList-Unsubscribe: {made['headers']['List-Unsubscribe']}"
+    to = envelope.format(made["return_path"])
+    assert hand(mailed, bounce(reply, status, quoted, person), to) == [250]
+    assert reasons(mailed, person) == ({("soft_bounce", "*", "*")} if is_soft else set())
 
 
 @pytest.mark.parametrize("field", ["List-Unsubscribe", "CFBL-Feedback-ID"])
@@ -334,7 +350,7 @@ def test_a_voter_dies_meanwhile(fresh, victim):
 
     with ThreadPoolExecutor(4) as clients:
         sending = [clients.submit(send, person) for person in people]
-        eventually(lambda: len(taken) >= MAILS // 4, "a quarter is taken")
+        eventually(lambda: len(taken) >= MAILS // 4, "a quarter is taken", every=0.01)
         made.nodes[victim].kill()
         for one in sending:
             one.result()
