@@ -78,8 +78,7 @@ extension PersonReport {
             if let ref = mark["ref"]?.string { state += " Your customer reference: \(ref)" }
             rows.insert([mail, cause, state])
         }
-        // A domain rule is no record of the recipient's, so only the history has it.
-        for line in history.lines where line.stands {
+        for line in domainRules {
             guard let domain = line.domain else { continue }
             let mail: String = ReportWords.mail(line.stream, line.topic)
             rows.insert([mail, ReportWords.rule(domain), "In effect."])

@@ -163,6 +163,11 @@ public struct PersonReport: Sendable {
             .sorted { $0.key < $1.key }.compactMap { ResponseRow($0.value[0]) }
     }
 
+    /// The domain rules in effect; they are not the recipient's, so only the history has them.
+    package var domainRules: [HistoryLine] {
+        history.lines.filter { $0.stands && $0.domain != nil }
+    }
+
     /// Nodes that keep marks, and have stated nothing here or could not prove to be up to date.
     public var missing: [String] {
         let fresh = statements.filter { $0.json["fresh"]?.bool == true }.map(\.node)

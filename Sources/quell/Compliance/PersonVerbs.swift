@@ -208,7 +208,8 @@ extension PersonReport {
     func write() {
         print("Data stored about \(recipient)", piped: heading)
         for line in dates { print("  signed by \(Table.times(in: line))", piped: "\t" + line) }
-        print("\nSuppression records:", piped: marks.isEmpty ? "marks: none" : "marks:")
+        let hasNone: Bool = marks.isEmpty && domainRules.isEmpty
+        print("\nSuppression records:", piped: hasNone ? "marks: none" : "marks:")
         var table: Table = Table(
             ["Mail", "Reason", "State", "Since", "Until", "External ID"],
             empty: "None."
@@ -229,6 +230,18 @@ extension PersonReport {
                 Table.time(record["until"]), record.text("ref"),
             ]
             table.add(cells, piped: "\t" + line)
+        }
+        for rule in domainRules {
+            let domain: String = rule.domain ?? ""
+            let cells: [String] = [
+                RecordWords.mail(rule.stream, rule.topic, reason: rule.reason), rule.reason,
+                RecordWords.state(reason: rule.reason, isInEffect: true, expires: false),
+                Table.time(rule.at), "", "",
+            ]
+            let place: String = "\(rule.stream ?? "?"):\(rule.topic ?? "?")"
+            let since: String = rule.at.map { "\tsince \($0)" } ?? ""
+            table.add(cells, piped: "\t\(place)\t\(rule.reason)\(since)\tdomain \(domain)")
+            table.add(remark: "a rule for all addresses at \(domain)", piped: nil)
         }
         table.write()
         if isAddressStored { print("the address itself is stored, encrypted") }

@@ -110,6 +110,14 @@ def test_the_html_report_names_the_rule(ruled):
     assert page.count(f"all addresses at {domain}") == 2 and "no entry" not in page
 
 
+def test_the_text_report_lists_the_rule(ruled):
+    """Among the records, and not only in the history."""
+    domain, _ = block(ruled)
+    lines = run(ruled, "report", f"ada@{domain}").stdout.splitlines()
+    record = lines[lines.index("marks:") + 1].split("\t")
+    assert (record[1], record[-1]) == ("*:*", f"domain {domain}")
+
+
 @needs_engine
 def test_a_function_sees_the_address_and_cannot_override_a_rule(ruled, tmp_path):
     """The second hash of a check must not shift or replace the addresses that a function gets."""
