@@ -112,7 +112,10 @@ final class Race<Value: Sendable>: Sendable {
                 order.failed(next.address)
                 causes.append("\(error)")
                 if case .notPermitted = error { keyStatus = 403 }
-                if case .refused(let status, _, _) = error, (400..<429).contains(status) {
+                // A proxy's error page has no `detail`, and says nothing about the request.
+                if case .refused(let status, _, let detail) = error, (400..<429).contains(status),
+                    !detail.isEmpty
+                {
                     // The question is wrong; every node would say so.
                     return .failed(causes, status: status == 408 ? nil : status)
                 }

@@ -47,7 +47,7 @@ export class Expiry {
 export type Verdict = { hash?: string } & (
   | { decision: "allow"; expiry: Expiry; link?: Link; isTransactional: boolean; isUnchecked?: true }
   | { decision: "deny"; reason: string; notBefore?: Date; rule?: string; ruleReason?: string }
-  | { decision: "unknown"; reason: string; status?: number }
+  | { decision: "unknown"; reason: string; isRejected?: boolean }
 );
 
 /** Whether a message may be sent to one recipient. */
@@ -121,11 +121,9 @@ export class Answer<R = unknown> {
     return this.#verdict.decision === "allow" && this.#verdict.isTransactional;
   }
 
-  /** @internal Unknown, and not because a proxy refuses the request, which would be permanent. */
+  /** @internal Unknown, and not because the request was rejected, which may be permanent. */
   get isOutage(): boolean {
-    if (this.#verdict.decision !== "unknown") return false;
-    const { status = 500 } = this.#verdict;
-    return status >= 500 || status === 408 || status === 429;
+    return this.#verdict.decision === "unknown" && !this.#verdict.isRejected;
   }
 
   /** For logs, so without the address. */

@@ -14,7 +14,7 @@ import {
 import { Batches, type Item, split } from "./batches";
 import { Endpoint, type Request, type TlsOptions } from "./endpoint";
 import { Failure } from "./errors";
-import { firstUsable } from "./failover";
+import { Race } from "./failover";
 import { type FeedEvent, type FeedOptions, follow } from "./feed";
 import { type Observation, Reporter } from "./observing";
 import { FailOpen } from "./outage";
@@ -379,55 +379,68 @@ export class Quell {
     // Waiting in the queue behind requests that succeed must not look like an outage.
     deadline = Math.max(deadline, (this.#respondedAt ?? 0) + this.#deadlineMs);
     const expiry = new Expiry(this.#freshForMs);
-    const waiting = this.#order();
-    let verdicts: Verdict[] | undefined;
+    // One node's `unknown` must not end the request to a slower node, which may know better.
+    const race = new Race<Map<number, Verdict>>(this.#order());
+    const verdicts: Verdict[] = [];
     let undecided = [...items.keys()];
-    while (undecided.length > 0 && waiting.length > 0) {
-      const addresses = undecided.map((index) => items[index].address);
-      const refs = undecided.map((index) => items[index].ref);
-      const attributes = undecided.map((index) => items[index].attributes);
-      const isShared = attributes.every((one) => one === attributes[0]);
-      const body = JSON.stringify({
-        ...question, addresses, refs: refs.some(Boolean) ? refs : undefined,
-        attributes: isShared ? attributes[0] : attributes,
-      });
-      const found = await firstUsable(waiting, {
-        request: { method: "POST", path, body },
-        read: (response) => {
-          if (response.class === "marketing") this.#marketingStreams.add(question.stream);
-          if (this.#respondedAt !== undefined) this.#respondedAt = performance.now();
-          return readVerdicts(response, addresses, expiry, path === "/v1/prepare");
-        },
-        deadline,
-        patienceMillis: this.#patience(items),
-        closed: this.#closed.signal,
-      });
-      if (found instanceof Failure) {
-        if (verdicts) break;
-        if (found.isRefusal) throw found.toError();
-        // A program that was too busy to send the request in time has not seen an outage.
-        const wasBusy = busyMillis() - busyBefore > this.#deadlineMs / 2;
-        if (this.#respondedAt !== undefined && wasBusy && !isRepeat) {
-          const later = performance.now() + this.#deadlineMs;
-          return this.#decideBatch(path, question, items, later, true);
+    let failure: Failure | undefined;
+    try {
+      while (undecided.length > 0) {
+        const asked = undecided;
+        const addresses = asked.map((index) => items[index].address);
+        const refs = asked.map((index) => items[index].ref);
+        const attributes = asked.map((index) => items[index].attributes);
+        const isShared = attributes.every((one) => one === attributes[0]);
+        const body = JSON.stringify({
+          ...question, addresses, refs: refs.some(Boolean) ? refs : undefined,
+          attributes: isShared ? attributes[0] : attributes,
+        });
+        const found = await race.nextUsable({
+          request: { method: "POST", path, body },
+          read: (response) => {
+            if (response.class === "marketing") this.#marketingStreams.add(question.stream);
+            if (this.#respondedAt !== undefined) this.#respondedAt = performance.now();
+            const read = readVerdicts(response, addresses, expiry, path === "/v1/prepare");
+            return new Map(read.map((verdict, at) => [asked[at], verdict]));
+          },
+          deadline,
+          patienceMillis: this.#patience(items),
+          closed: this.#closed.signal,
+        });
+        if (found instanceof Failure) {
+          failure = found;
+          break;
         }
-        const { message: reason, status } = found;
-        return items.map(() => ({ decision: "unknown", reason, status }));
+        for (const index of asked) verdicts[index] = found.value.get(index) as Verdict;
+        undecided = asked.filter((index) => verdicts[index].decision === "unknown");
+        if (undecided.length > 0) found.node.rest();
       }
-      verdicts ??= [];
-      for (const [at, index] of undecided.entries()) verdicts[index] = found.value[at];
-      undecided = undecided.filter((_, at) => found.value[at].decision === "unknown");
-      if (undecided.length > 0) found.node.rest();
+    } finally {
+      race.stop();
     }
-    return verdicts ?? [];
+    if (!failure) return verdicts;
+    const { message: reason, isRejected } = failure;
+    if (verdicts.length > 0) {
+      return verdicts.map((one) => one.decision === "unknown" ? { ...one, isRejected } : one);
+    }
+    if (failure.isRefusal) throw failure.toError();
+    // A program that was too busy to send the request in time has not seen an outage.
+    const wasBusy = busyMillis() - busyBefore > this.#deadlineMs / 2;
+    if (this.#respondedAt !== undefined && wasBusy && !isRepeat && !isRejected) {
+      const later = performance.now() + this.#deadlineMs;
+      return this.#decideBatch(path, question, items, later, true);
+    }
+    return items.map(() => ({ decision: "unknown", reason, isRejected }));
   }
 
   async #call<T>(
     request: Request, patienceMillis: number, read: (body: Record<string, unknown>) => T,
   ): Promise<T> {
     const deadline = performance.now() + this.#deadlineMs;
-    const found = await firstUsable(
-      this.#order(), { request, read, deadline, patienceMillis, closed: this.#closed.signal });
+    const race = new Race<T>(this.#order());
+    const found = await race
+      .nextUsable({ request, read, deadline, patienceMillis, closed: this.#closed.signal })
+      .finally(() => race.stop());
     if (found instanceof Failure) throw found.toError(request.headers?.["Idempotency-Key"]);
     return found.value;
   }

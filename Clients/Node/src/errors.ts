@@ -20,7 +20,11 @@ export class QuellError extends Error {
 
 /** @internal Why one node, or all of them, gave no usable response. */
 export class Failure extends Error {
-  constructor(message: string, readonly status?: number, readonly isRefusal = false) {
+  constructor(
+    message: string, readonly status?: number, readonly isRefusal = false,
+    /** True if any node or proxy sent a status that a wrong URL or key would cause. */
+    readonly isRejected = status !== undefined && status < 500 && ![408, 429].includes(status),
+  ) {
     super(message);
   }
 
@@ -47,6 +51,7 @@ export class Failure extends Error {
       causes.join("; ") || "the deadline passed before a node could be asked",
       (temporary ?? responses[0])?.status,
       responses.length > 0 && !temporary,
+      responses.some((one) => one.isRejected),
     );
   }
 

@@ -22,13 +22,16 @@ export interface Call<T> {
 
 type Attempt<T> = { node: Endpoint; value: T } | { node: Endpoint; failure: Failure };
 
-/** The first usable response. Removes the nodes that it asked from `waiting`. */
-export async function firstUsable<T>(
-  waiting: Endpoint[], call: Call<T>,
-): Promise<{ node: Endpoint; value: T } | Failure> {
-  const running = new Map<Endpoint, { attempt: Promise<Attempt<T>>; stop: AbortController }>();
-  const failures: [string, Failure][] = [];
-  try {
+/** The requests of one call. They keep running between two responses, until `stop`. */
+export class Race<T> {
+  readonly #running = new Map<Endpoint, { attempt: Promise<Attempt<T>>; stop: AbortController }>();
+  readonly #failures: [string, Failure][] = [];
+
+  constructor(private readonly waiting: Endpoint[]) {}
+
+  /** The next usable response, which may belong to an earlier call's request. */
+  async nextUsable(call: Call<T>): Promise<{ node: Endpoint; value: T } | Failure> {
+    const [waiting, running, failures] = [this.waiting, this.#running, this.#failures];
     while (waiting.length + running.size > 0) {
       if (call.closed.aborted) return new Failure("the client is closed", undefined, true);
       const left = call.deadline - performance.now();
@@ -51,8 +54,10 @@ export async function firstUsable<T>(
     }
     for (const node of running.keys()) failures.push([node.name, new Failure("timed out")]);
     return Failure.of(failures);
-  } finally {
-    for (const [node, { stop }] of running) {
+  }
+
+  stop(): void {
+    for (const [node, { stop }] of this.#running) {
       stop.abort();
       node.rest();
     }

@@ -14,6 +14,7 @@ final class Answer
     public readonly array $headers;
     public readonly ?string $returnPath;
     private readonly string $decision;
+    private readonly bool $isRejected;
 
     /**
      * @internal
@@ -27,6 +28,7 @@ final class Answer
         public readonly ?string $streamClass,
     ) {
         $this->decision = $result['decision'] ?? 'unknown';
+        $this->isRejected = $result['rejected'] ?? false;
         $this->reason = $result['reason'] ?? null;
         $this->url = $result['url'] ?? null;
         $this->headers = $result['headers'] ?? [];
@@ -54,6 +56,12 @@ final class Answer
     public function isUnknown(): bool
     {
         return $this->decision !== 'allow' && $this->decision !== 'deny';
+    }
+
+    /** @internal */
+    public function isOutage(): bool
+    {
+        return $this->isUnknown() && !$this->isRejected;
     }
 
     /** @internal */

@@ -5,8 +5,9 @@ declare(strict_types=1);
 namespace Quell;
 
 /**
- * @internal Sends a request to one node after another. Each node gets an equal share of the
- * remaining time, because a frozen process accepts connections and never responds.
+ * @internal Sends a request to the nodes until one gives a usable response. The next node is called
+ * when one fails or is slow, because a frozen process accepts connections and never responds. A
+ * slow node keeps the whole deadline.
  */
 final class HttpNodes implements Nodes
 {
@@ -16,13 +17,14 @@ final class HttpNodes implements Nodes
     /** @var array<string, float> */
     private array $restingUntil;
     private float $stalledUntil = 0;
-    private readonly \CurlHandle $curl;
+    /** Keeps the connections open between requests. */
+    private readonly \CurlMultiHandle $transfers;
 
     /** @param array<int, mixed> $curlOptions */
     public function __construct(
         string $urls,
         #[\SensitiveParameter] private readonly string $key,
-        array $curlOptions,
+        private readonly array $curlOptions,
     ) {
         $list = preg_split('/[\s,]+/', $urls, flags: PREG_SPLIT_NO_EMPTY);
         if (!$list || preg_grep('~^https?://~', $list) !== $list) {
@@ -32,10 +34,7 @@ final class HttpNodes implements Nodes
             throw new \InvalidArgumentException('pass `key` or set QUELL_KEY');
         }
         $this->restingUntil = array_fill_keys($list, 0.0);
-        $this->curl = curl_init();
-        curl_setopt_array($this->curl, $curlOptions + [
-            CURLOPT_RETURNTRANSFER => true, CURLOPT_NOSIGNAL => true, CURLOPT_PROXY => '',
-        ]);
+        $this->transfers = curl_multi_init();
     }
 
     public function post(
@@ -51,28 +50,31 @@ final class HttpNodes implements Nodes
         shuffle($urls);
         $rests = fn (string $url): bool => $this->restingUntil[$url] > $start;
         usort($urls, fn ($a, $b) => $rests($a) <=> $rests($b));
-        [$causes, $refused, $temporary, $timedOut] = [[], false, false, false];
-        foreach ($urls as $index => $url) {
-            $share = ($start + $seconds - self::now()) / (count($urls) - $index);
+        $request = fn (string $url): \CurlHandle
+            => $this->request(rtrim($url, '/') . $path, $json, $id, $start + $seconds);
+        [$causes, $refused, $codes] = [[], false, []];
+        // Even the last node gets two such fractions of the time.
+        foreach ($this->race($urls, $request, $seconds / (count($urls) + 1)) as $url => $curl) {
             try {
-                $result = $read($this->exchange(rtrim($url, '/') . $path, $json, $id, $share));
+                $result = $read(self::response($curl));
                 $this->stalledUntil = 0;
                 return $result;
             } catch (Refused $error) {
                 $refused = true;
             } catch (Unavailable $error) {
                 $this->restingUntil[$url] = self::now() + self::REST_SECONDS;
-                $temporary = $temporary || $error->getCode() === CURLE_OK;
-                $timedOut = $timedOut || $error->getCode() === CURLE_OPERATION_TIMEDOUT;
+                $codes[] = $error->getCode();
             }
             $causes[] = "$url: {$error->getMessage()}";
         }
         // A refusal must come from every node that responded: one may not know a new topic yet.
-        if ($refused && !$temporary) {
+        if ($refused && !in_array(CURLE_OK, $codes, true)) {
             throw new Refused(implode('; ', $causes));
         }
+        $timedOut = in_array(CURLE_OPERATION_TIMEDOUT, $codes, true);
         $this->stalledUntil = $timedOut ? self::now() + self::REST_SECONDS : 0;
-        throw new Unavailable(implode('; ', $causes));
+        $isRejected = $refused || in_array(Unavailable::REJECTED, $codes, true);
+        throw new Unavailable(implode('; ', $causes), $isRejected ? Unavailable::REJECTED : 0);
     }
 
     public function isStalled(): bool
@@ -85,30 +87,81 @@ final class HttpNodes implements Nodes
         return hrtime(true) / 1e9;
     }
 
-    /** @return array<mixed> */
-    private function exchange(string $url, string $json, string $id, float $seconds): array
+    /**
+     * Yields each transfer as it ends. The next one starts then, or after $patience seconds.
+     *
+     * @param list<string> $waiting
+     * @param \Closure(string): \CurlHandle $request
+     * @return \Generator<string, \CurlHandle>
+     */
+    private function race(array $waiting, \Closure $request, float $patience): \Generator
     {
-        curl_setopt_array($this->curl, [
+        [$running, $nextStart] = [[], 0];
+        try {
+            while ($waiting || $running) {
+                if ($waiting && self::now() >= $nextStart) {
+                    $url = array_shift($waiting);
+                    curl_multi_add_handle($this->transfers, $running[$url] = $request($url));
+                    $nextStart = self::now() + $patience;
+                }
+                $status = curl_multi_exec($this->transfers, $active);
+                if ($status !== CURLM_OK) {
+                    throw new Unavailable(curl_multi_strerror($status));
+                }
+                if ($ended = curl_multi_info_read($this->transfers)) {
+                    $url = array_search($ended['handle'], $running, true);
+                    curl_multi_remove_handle($this->transfers, $ended['handle']);
+                    unset($running[$url]);
+                    $nextStart = 0;
+                    yield $url => $ended['handle'];
+                } else {
+                    // curl returns sooner if a transfer makes progress or times out.
+                    $pause = $waiting ? max(0.001, $nextStart - self::now()) : $patience;
+                    curl_multi_select($this->transfers, $pause);
+                }
+            }
+        } finally {
+            foreach ($running as $url => $curl) {
+                curl_multi_remove_handle($this->transfers, $curl);
+                $this->restingUntil[$url] = self::now() + self::REST_SECONDS;
+            }
+        }
+    }
+
+    private function request(string $url, string $json, string $id, float $deadline): \CurlHandle
+    {
+        $curl = curl_init();
+        curl_setopt_array($curl, [
             CURLOPT_URL => $url,
             CURLOPT_POSTFIELDS => $json,
-            CURLOPT_TIMEOUT_MS => max(1, (int) ($seconds * 1000)),
+            CURLOPT_RETURNTRANSFER => true,
+            CURLOPT_TIMEOUT_MS => max(1, (int) (($deadline - self::now()) * 1000)),
             CURLOPT_HTTPHEADER => [
                 "Authorization: Bearer $this->key", 'Content-Type: application/json', 'Expect:',
                 ...($id === '' ? [] : ['Idempotency-Key: ' . rawurlencode($id)]),
             ],
-        ]);
-        $text = curl_exec($this->curl);
-        if (!is_string($text)) {
-            throw new Unavailable(curl_error($this->curl), curl_errno($this->curl));
+        ] + $this->curlOptions + [CURLOPT_NOSIGNAL => true, CURLOPT_PROXY => '']);
+        return $curl;
+    }
+
+    /** @return array<mixed> */
+    private static function response(\CurlHandle $curl): array
+    {
+        if (curl_errno($curl) !== CURLE_OK) {
+            throw new Unavailable(curl_error($curl), curl_errno($curl));
         }
-        $status = curl_getinfo($this->curl, CURLINFO_RESPONSE_CODE);
-        $response = (array) json_decode($text, true);
+        $status = curl_getinfo($curl, CURLINFO_RESPONSE_CODE);
+        $response = (array) json_decode((string) curl_multi_getcontent($curl), true);
         if ($status === 200) {
             return $response;
         }
         $detail = $response['detail'] ?? null;
         $cause = "status $status" . (is_string($detail) ? " $detail" : '');
-        $isTemporary = $status >= 500 || $status === 408 || $status === 429;
-        throw $isTemporary ? new Unavailable($cause) : new Refused($cause);
+        if ($status >= 500 || $status === 408 || $status === 429) {
+            throw new Unavailable($cause);
+        }
+        // Only a node's problem document is a refusal. A proxy's 404 says nothing of the request.
+        throw is_string($detail)
+            ? new Refused($cause) : new Unavailable($cause, Unavailable::REJECTED);
     }
 }

@@ -35,7 +35,8 @@ class Answer:
     stays in its queue; else the person is not to get it.
     """
 
-    __slots__ = ("_address", "_decision", "_reason", "_not_before", "_fresh_until", "_rule")
+    __slots__ = (
+        "_address", "_decision", "_reason", "_not_before", "_fresh_until", "_rule", "_is_outage")
 
     def __init__(
             self, address: str, decision: str, reason: str = "",
@@ -43,6 +44,8 @@ class Answer:
         self._address, self._decision, self._reason = address, decision, reason
         self._not_before, self._fresh_until = not_before, fresh_until
         self._rule: Tuple[Optional[str], Optional[str]] = (None, None)
+        # Whether mail may fail open. The client clears it if the request was rejected.
+        self._is_outage = decision == "unknown"
 
     @classmethod
     def allow(cls: Type[Kind], address: str, fresh_for: float = 60.0) -> Kind:

@@ -29,7 +29,7 @@ from .envelopes import has_encoded_word
 from .errors import QuellError
 from .feed import Change, Event, Feed
 from .nodes import (
-    IDLE_CONNECTIONS, Failure, Node, Nodes, Request, first_usable, is_client_error, rest)
+    IDLE_CONNECTIONS, Failure, Node, Nodes, Race, Request, first_usable, is_client_error, rest)
 from .outages import FailOpen, logger
 from .pool import Gate, Joiner
 from .prepared import Prepared, PreparedAnswers, read_prepared
@@ -489,7 +489,7 @@ class AsyncClient:
     async def _prepare_within(
             self, seconds: float, question: Question,
             recipients: List[Recipient]) -> List[Prepared]:
-        """One batch for a caller that may send on `unknown`, so a proxy's 4xx raises too."""
+        """One batch for a caller that may send on `unknown`, so a proxy's 403 raises too."""
         deadline = time.monotonic() + seconds
         async with self._reads.turn(deadline):
             return await self._prepare_batch(question, recipients, deadline, is_strict=True)
@@ -538,28 +538,34 @@ class AsyncClient:
         patience = self._patience(len(addresses))
         if is_strict:  # Every node must be asked before the caller sends without a decision.
             patience = min(patience, (deadline - time.monotonic()) / (len(waiting) + 1))
-        while left and waiting:
-            those = [addresses[index] for index in left]
-            body = encoded(
-                **question.members(left), addresses=[mailbox(one) for one in those],
-                refs=[refs.get(index) for index in left] if refs else None)
-            found = await first_usable(
-                waiting, Request(path, body), partial(read, those, fresh_until),
-                deadline, patience)
-            if isinstance(found, Failure):
-                # Since 0.2.0, programs rely on a check with a revoked key being `unknown`.
-                is_unknown = kind is Answer and (
-                    found.status in (401, 403) or self._on_refusal == "unknown")
-                is_refusal = found.is_refusal or (is_strict and is_client_error(found.status or 0))
-                if is_refusal and left[0] not in answers and not is_unknown:
-                    raise QuellError(found)
-                for index in left:
-                    answers.setdefault(index, kind.unknown(addresses[index], found.cause))
-                break
-            answers.update(zip(left, found[1]))
-            left = [index for index in left if answers[index].is_unknown]
-            if left:
-                rest(found[0])
+
+        def read_by_index(indices: List[int], body: bytes) -> Dict[int, Kind]:
+            return dict(zip(indices, read([addresses[at] for at in indices], fresh_until, body)))
+
+        # One node's `unknown` must not end the request to a slower node, which may know better.
+        with Race[Dict[int, Kind]](waiting, deadline, patience) as race:
+            while left:
+                body = encoded(
+                    **question.members(left), addresses=[mailbox(addresses[at]) for at in left],
+                    refs=[refs.get(index) for index in left] if refs else None)
+                found = await race.next_usable(Request(path, body), partial(read_by_index, left))
+                if isinstance(found, Failure):
+                    # Since 0.2.0, programs rely on a check with a revoked key being `unknown`.
+                    is_unknown = kind is Answer and (
+                        found.status in (401, 403) or self._on_refusal == "unknown")
+                    has_no_route = found.status == 404 and found.is_refusal is None
+                    is_refusal = found.is_refusal or (
+                        is_strict and is_client_error(found.status or 0) and not has_no_route)
+                    if is_refusal and left[0] not in answers and not is_unknown:
+                        raise QuellError(found)
+                    for index in left:
+                        answers.setdefault(index, kind.unknown(addresses[index], found.cause))
+                        answers[index]._is_outage = found.is_outage
+                    break
+                answers.update((index, found[1][index]) for index in left)
+                left = [index for index in left if answers[index].is_unknown]
+                if left:
+                    rest(found[0])
         return [answers[index] for index in range(len(addresses))]
 
     async def _check_lines(self, question: Question, lines: bytes, codes: bytes) -> compact.Codes:

@@ -12,7 +12,8 @@ import json
 import ssl
 import time
 import urllib.parse
-from typing import Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple, TypeVar, Union
+from typing import (
+    Callable, Dict, Generic, List, Mapping, NamedTuple, Optional, Tuple, TypeVar, Union)
 
 from .answers import Unusable
 from .connection import Broken, Connection, Reply
@@ -117,18 +118,21 @@ class Failure(NamedTuple):
 
     `is_refusal` is true if the nodes that answered all say that the request itself is wrong, false
     if one asks for a retry, and None without an error document, as from a proxy or a dead node.
+    `is_outage` is false if any node or proxy sent a status that a wrong URL or key would cause.
     """
 
     cause: str
     status: Optional[int] = None
     is_refusal: Optional[bool] = None
+    is_outage: bool = True
 
     @staticmethod
     def of_reply(status: int, body: bytes) -> "Failure":
         """What a response with an error status says."""
         said = detail(body)
         is_refusal = is_client_error(status)
-        return Failure(f"{status} {said}".rstrip(), status, is_refusal if said else None)
+        return Failure(f"{status} {said}".rstrip(), status, is_refusal if said else None,
+                       is_outage=status >= 400 and not is_refusal)
 
     @staticmethod
     def of(failures: List[Tuple[Node, "Failure"]]) -> "Failure":
@@ -141,7 +145,8 @@ class Failure(NamedTuple):
         status = next((one for one in statuses if one is not None), None)
         is_refusal = all(one.is_refusal for one in explained) if explained else None
         said = (f"{', '.join(names)}: {cause}" for cause, names in causes.items())
-        return Failure("; ".join(said) or "no time was left", status, is_refusal)
+        return Failure("; ".join(said) or "no time was left", status, is_refusal,
+                       is_outage=all(one.is_outage for _, one in failures))
 
 
 class Nodes:
@@ -165,25 +170,39 @@ class Nodes:
             node.close()
 
 
-async def first_usable(
-        waiting: List[Node], request: Request, read: Callable[[bytes], Read], deadline: float,
-        patience: float) -> Union[Tuple[Node, Read], Failure]:
-    """The first answer that can be read; takes those that were asked out of `waiting`.
+class Race(Generic[Read]):
+    """The requests of one call. They keep running between two answers, until the block ends.
 
     The next node is asked when one fails, or after `patience` seconds without an answer.
     """
-    asked: Dict["asyncio.Task[Union[Read, Failure]]", Node] = {}
-    failures: List[Tuple[Node, Failure]] = []
-    try:
+
+    def __init__(self, waiting: List[Node], deadline: float, patience: float) -> None:
+        self._waiting, self._deadline, self._patience = waiting, deadline, patience
+        self._asked: Dict["asyncio.Task[Union[Read, Failure]]", Node] = {}
+        self._failures: List[Tuple[Node, Failure]] = []
+
+    def __enter__(self) -> "Race[Read]":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        # Whoever has not answered by now was slower than another one, or too slow.
+        for task, node in self._asked.items():
+            if task.cancel():
+                rest(node)
+
+    async def next_usable(self, request: Request,
+                          read: Callable[[bytes], Read]) -> Union[Tuple[Node, Read], Failure]:
+        """The next answer that can be read, which may belong to an earlier call's request."""
+        waiting, asked = self._waiting, self._asked
         while waiting or asked:
-            left = deadline - time.monotonic()
+            left = self._deadline - time.monotonic()
             if left <= 0:
                 break
             if waiting:
                 node = waiting.pop(0)
                 asked[asyncio.ensure_future(attempt(node, request, read))] = node
             done, _ = await asyncio.wait(
-                asked, timeout=min(left, patience) if waiting else left,
+                asked, timeout=min(left, self._patience) if waiting else left,
                 return_when=asyncio.FIRST_COMPLETED)
             for task in done:
                 node, result = asked.pop(task), task.result()
@@ -192,14 +211,17 @@ async def first_usable(
                 if result.is_refusal and result.status == request.final:
                     return Failure.of([(node, result)])
                 rest(node)
-                failures.append((node, result))
-        failures += [(node, Failure("no answer in time")) for node in asked.values()]
-        return Failure.of(failures)
-    finally:
-        # Whoever has not answered by now was slower than another one, or too slow.
-        for task, node in asked.items():
-            if task.cancel():
-                rest(node)
+                self._failures.append((node, result))
+        late = [(node, Failure("no answer in time")) for node in asked.values()]
+        return Failure.of(self._failures + late)
+
+
+async def first_usable(
+        waiting: List[Node], request: Request, read: Callable[[bytes], Read], deadline: float,
+        patience: float) -> Union[Tuple[Node, Read], Failure]:
+    """The first answer that can be read; takes those that were asked out of `waiting`."""
+    with Race[Read](waiting, deadline, patience) as race:
+        return await race.next_usable(request, read)
 
 
 def is_client_error(status: int) -> bool:

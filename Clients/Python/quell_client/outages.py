@@ -49,19 +49,19 @@ class FailOpen:
             deadline = (since if self._failed_at > since else time.monotonic()) + seconds
             due = max(deadline, time.monotonic())
             answers = await ask(deadline)
-            if time.monotonic() > due + LATE_SECONDS and any(one.is_unknown for one in answers):
+            if time.monotonic() > due + LATE_SECONDS and any(one._is_outage for one in answers):
                 again = await ask(time.monotonic() + seconds)
-                answers = [new if old.is_unknown else old for old, new in zip(answers, again)]
+                answers = [new if old._is_outage else old for old, new in zip(answers, again)]
             if any(one.is_unknown for one in answers):
                 self._failed_at = time.monotonic()
         if stream in self._marketing_streams:
             logger.error("Remove `fail_open_after` for the marketing stream %s.", stream)
             return answers
-        if count := sum(one.is_unknown for one in answers):
+        if count := sum(one._is_outage for one in answers):
             self._unchecked += count
             logger.warning("Quell did not answer; allowed %d recipients of stream %s unchecked "
                            "(%d since start)", count, stream, self._unchecked)
-        return [waiver(one.address, self._fresh_for) if one.is_unknown else one for one in answers]
+        return [waiver(one.address, self._fresh_for) if one._is_outage else one for one in answers]
 
 
 def waiver(address: str, fresh_for: float = 60.0) -> Prepared:

@@ -1,12 +1,15 @@
 """One table of cases for all mail integrations and the milter, so that they cannot drift apart.
 
-In a case, `{ann}` and `{bob}` are new addresses, and `{lea}` has left the topic `news`.
+In a case, `{ann}` and `{bob}` are new addresses, and `{lea}` has left the topic `news`. A second
+table, `FAILOVERS`, has what each client does when nodes are slow or fail.
 """
 
+import contextlib
 import email.policy
 import json
 import re
 import sys
+import threading
 from collections.abc import Iterator
 from email.message import EmailMessage
 from pathlib import Path
@@ -14,12 +17,15 @@ from typing import Any, NamedTuple
 
 import pytest
 
+import guide
 from api import Api
-from cluster import ROOT, Cluster, address
+from cluster import DEADLINE, ROOT, Cluster, address
 from installing import environment, libraries, run
-from mailers import FRAMEWORKS, Application
+from mailers import FRAMEWORKS, RECEIPT, Application
 from milter import PLACEHOLDER, MailServer, parsed, port_of
 from node_package import Project, needs_node
+from pretender import SILENCE, Asked, Pretender, reply, results
+from quell_client import Client, QuellError
 from sending import Sink
 
 pytestmark = pytest.mark.integration
@@ -215,3 +221,136 @@ def test_case(own: Cluster, outcomes: Outcomes, title: str) -> None:
         # The ID is part of the link, which is otherwise the same for one recipient and topic.
         expected, = Api(own.node).prepare([people[name]], refs=[ref])
         assert link_of(dict(copies)[people[name]]) == expected["url"]
+
+
+class Failover(NamedTuple):
+    """A password reset, which may fail open, to an address with a legal block."""
+
+    # What the nodes do, in the order in which the client first calls them.
+    nodes: tuple[str, ...]
+    outcomes: tuple[str, ...]
+    fail_open_after: float = 20
+
+
+FAILOVERS = {
+    "an outage": Failover(("503", "503"), ("sent",), 0.1),
+    "a slow node keeps the whole deadline": Failover(("slow", "frozen", "frozen"), ("dropped",)),
+    "unknown does not overrule a slow node": Failover(("slow", "cut off", "frozen"), ("dropped",)),
+    "a proxy's 404": Failover(("no route",), ("retried",)),
+    "a proxy's 404, then a node": Failover(("no route", "healthy"), ("dropped",)),
+    "a proxy's 404, then 503": Failover(("no route", "503"), ("retried",)),
+    "503, then a proxy's 404": Failover(("503", "no route"), ("retried",)),
+    "unknown, then a proxy's 404": Failover(("cut off", "no route"), ("retried",)),
+    "Quell's 404": Failover(("no stream",) * 2, ("refused",)),
+    "503, then Quell's 404": Failover(("503", "no stream"), ("retried", "refused")),
+}
+DJANGO_FAILOVER = """
+import json, sys, django.conf, django.core.mail, quell_client, quell_client.django
+django.conf.settings.configure(EMAIL_BACKEND="quell_client.django.EmailBackend")
+def send(urls, seconds, who):
+    connection = django.core.mail.get_connection(
+        client=quell_client.Client(urls, deadline=60), stream="transactional", wait=0,
+        fail_open_streams=["transactional"], fail_open_after=seconds,
+        delivery_backend="django.core.mail.backends.locmem.EmailBackend")
+    try:
+        sent = django.core.mail.send_mail("Hi", "", "a@example.com", [who], connection=connection)
+        return "sent" if sent else "dropped"
+    except quell_client.django.NotSent:
+        return "retried"
+    except quell_client.QuellError:
+        return "refused"
+print(json.dumps([send(*call) for call in json.load(sys.stdin)]))
+"""
+NODEMAILER_FAILOVER = """
+    return Promise.all(given.calls.map(([nodes, seconds, to]) => useQuell(
+      createTransport({ streamTransport: true }), client({ nodes, hedgeAfterMs: 250 }), {
+        stream: "transactional", failOpenStreams: ["transactional"],
+        failOpenAfterMs: seconds * 1000,
+      }).sendMail({ from: "a@example.com", to }).then(
+        ({ recipients }) => recipients[0].status === "suppressed" ? "dropped" : "sent",
+        ({ code }) => ({ EQUELLRETRY: "retried", EQUELL: "refused" })[code])));"""
+# The nodes' URLs, the deadline in seconds, and the recipient.
+Call = tuple[list[str], float, str]
+
+
+@contextlib.contextmanager
+def failing_nodes(cluster: Cluster, roles: tuple[str, ...]) -> Iterator[list[str]]:
+    """URLs in front of the real node. The slow one responds once a frozen one has been called."""
+    unused, assigned, lock = iter(roles), dict[str, str](), threading.Lock()
+    has_moved_on = threading.Event()
+
+    def respond(asked: Asked) -> bytes:
+        with lock:
+            host = asked.headers["host"]
+            role = assigned[host] = assigned.get(host) or next(unused)
+        if role == "frozen":
+            has_moved_on.set()
+            return SILENCE
+        if role == "cut off":
+            return reply(results(asked, decision="unknown") | {"class": "transactional"})
+        if role in ("503", "no route"):
+            return reply(b"<html>", "503 Down" if role == "503" else "404 Not Found")
+        if role == "slow":
+            has_moved_on.wait(DEADLINE)
+        body = json.loads(asked.body) | ({"stream": "misspelled"} if role == "no stream" else {})
+        answer = Api(cluster.node).send("POST", asked.path, body)
+        return reply(answer.body, f"{answer.status} Forwarded")
+
+    with contextlib.ExitStack() as stack:
+        stack.callback(has_moved_on.set)
+        yield [stack.enter_context(Pretender(respond)).url for _ in roles]
+
+
+def fail_over_in_python(cluster: Cluster, urls: list[str], seconds: float, who: str) -> str:
+    with Client(urls, cluster.api_key) as client:
+        try:
+            one = client.prepare(who, stream="transactional", fail_open_after=seconds)
+        except QuellError:
+            return "refused"
+    return "sent" if one.may_send else "retried" if one.ask_again else "dropped"
+
+
+def fail_over_in_swift(cluster: Cluster, urls: list[str], _: float, who: str) -> str:
+    with guide.Program([guide.WORKER], urls, cluster.api_key) as program:
+        return {"send": "sent", "drop": "dropped", "unknown": "retried"}[program.ask(who)[0]]
+
+
+def fail_over_in(application: Application, cluster: Cluster, call: Call) -> str:
+    urls, seconds, who = call
+    with Sink() as sink:
+        application.configure(cluster, sink, {"nodes": urls}, fail_open_after=seconds,
+                              fail_open_streams=["transactional"])
+        error = application.send(who, **RECEIPT)["error"]
+    if error and not sink.mails:
+        return "retried" if "NotSent: " in error else "refused" if "Refused: " in error else error
+    return "sent" if sink.mails else "dropped"
+
+
+@pytest.mark.parametrize("client", [
+    "python", "django", pytest.param("nodemailer", marks=needs_node), *FRAMEWORKS, "swift"])
+def test_failover(own: Cluster, client: str, tmp_path: Path) -> None:
+    """No further node and no proxy's page makes a client send without a decision."""
+    if client == "swift" and (why := guide.lack(client)):
+        pytest.skip(why)
+    who = address()
+    Api(own.node).suppress(who, "*", "*", "legal")
+    with contextlib.ExitStack() as stack:
+        calls = [(stack.enter_context(failing_nodes(own, case.nodes)), case.fail_open_after, who)
+                 for case in FAILOVERS.values()]
+        if client == "django":
+            found = json.loads(run(
+                sys.executable, "-c", DJANGO_FAILOVER, input=json.dumps(calls), cwd=tmp_path,
+                env=environment(own, ROOT / "Clients" / "Python", libraries())))
+        elif client == "nodemailer":
+            found = Project(tmp_path, [], own.api_key).evaluate(NODEMAILER_FAILOVER, calls=calls)
+        elif client in FRAMEWORKS:
+            application = stack.enter_context(Application(client))
+            found = [fail_over_in(application, own, call) for call in calls]
+        else:
+            send = fail_over_in_swift if client == "swift" else fail_over_in_python
+            found = [send(own, *call) for call in calls]
+    # Swift's `check` neither fails open nor throws.
+    instead = {"sent": "retried", "refused": "retried"} if client == "swift" else {}
+    wrong = [(title, outcome) for title, outcome in zip(FAILOVERS, found, strict=True)
+             if outcome not in [instead.get(one, one) for one in FAILOVERS[title].outcomes]]
+    assert not wrong, str(wrong)

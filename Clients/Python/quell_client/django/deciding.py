@@ -57,6 +57,12 @@ class Decider:
         seconds = short if may_fail_open or end < start else None
         while undecided := self._ask(deliveries, seconds, may_fail_open):
             history.outage_start, history.last_failure = outage_start, time.monotonic()
+            rejected = [one for one in undecided
+                        if one.prepared.is_unknown and not one.prepared._is_outage]
+            if may_fail_open and rejected:
+                for delivery in rejected:  # The caller now decides them like other mail.
+                    delivery.may_fail_open = False
+                return
             left = end - time.monotonic() - (PAUSE_SECONDS if may_fail_open else 0)
             if left <= 0:
                 return self._give_up(undecided, may_fail_open)

@@ -7,8 +7,15 @@ module Quell
   # The request is wrong, for example its topic or API key. Repeating it does not help.
   class Refused < Error; end
 
+  # The recipient has opted out since their preferences were read, or was erased.
+  class Conflict < Refused; end
+
   # No node carried out the request before the deadline.
   class Unavailable < Error; end
+
+  # A proxy or only some nodes rejected the request, for example with 404. A retry can succeed, but
+  # mail never fails open, because a wrong URL or key would turn the checks off for good.
+  class Rejected < Unavailable; end
 
   # The message has no stream, a wrong header or a misplaced placeholder.
   class InvalidMessage < Error

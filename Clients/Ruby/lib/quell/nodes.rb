@@ -4,10 +4,12 @@ require "json"
 require "net/http"
 require "openssl"
 require "timeout"
+require_relative "race"
 
 module Quell
-  # Sends a request to one node after another. Each node gets an equal share of the remaining time,
-  # because a frozen process accepts connections and never responds.
+  # Sends a request to the nodes until one gives a usable response. The next node is called when one
+  # fails or is slow, because a frozen process accepts connections and never responds. A slow node
+  # keeps the whole deadline.
   class Nodes
     # For this long, a node that failed is tried last, and a timeout of all nodes is remembered.
     REST_SECONDS = 5
@@ -29,18 +31,22 @@ module Quell
 
     # Returns what the block makes of a response. If it raises Unavailable, the next node is tried.
     def post(path, body, seconds, headers = {})
-      deadline = now + seconds
+      json = JSON.generate(body.compact)
       urls = @urls.shuffle.partition { |url| @resting_until[url] < now }.flatten
-      failures = urls.each_with_index.to_h do |url, index|
-        share = [(deadline - now) / (urls.size - index), 0.001].max
-        result = yield exchange(url, path, JSON.generate(body.compact), headers, share)
-        @stalled_until = 0
-        return result
-      rescue *FAILURES => e
-        @resting_until[url] = now + REST_SECONDS unless e.is_a?(Refused)
-        [url, e]
+      race = Race.new(urls, seconds) { |url| attempt { exchange(url, path, json, headers) } }
+      failures = {}
+      race.each do |url, response|
+        result = response.is_a?(Exception) ? response : attempt { yield response }
+        unless result.is_a?(Exception)
+          @stalled_until = 0
+          return result
+        end
+        failures[url] = result
+        rest(url) unless result.is_a?(Refused)
       end
-      raise combined(failures)
+      raise combined(failures.merge(race.unfinished.to_h { [_1, Timeout::Error.new("timed out")] }))
+    ensure
+      race&.unfinished&.each { |url| rest(url) }
     end
 
     def stalled? = now < @stalled_until
@@ -52,27 +58,42 @@ module Quell
 
     def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
+    def rest(url)
+      @resting_until[url] = now + REST_SECONDS
+    end
+
+    # Returns the block's value, or the failure that it raised.
+    def attempt
+      yield
+    rescue *FAILURES => e
+      e
+    end
+
     # A refusal must come from every node that responded: one node may not know a new topic yet.
     def combined(failures)
       text = failures.map { |url, error| "#{url.host}:#{url.port}: #{error.message}" }.join("; ")
       errors = failures.values
-      return Refused.new(text) if errors.any?(Refused) && errors.none?(Unavailable)
+      refused = errors.any?(Refused)
+      return Refused.new(text) if refused && errors.none? { _1.instance_of?(Unavailable) }
 
       @stalled_until = now + REST_SECONDS if errors.any?(Timeout::Error)
-      Unavailable.new(text)
+      (refused || errors.any?(Rejected) ? Rejected : Unavailable).new(text)
     end
 
-    def exchange(url, path, json, headers, seconds)
-      response = Timeout.timeout(seconds) do
-        Net::HTTP.start(url.hostname, url.port, nil, use_ssl: url.scheme == "https", **@tls) do |to|
-          to.post(url.path + path, json, @headers.merge(headers))
-        end
+    def exchange(url, path, json, headers)
+      options = { use_ssl: url.scheme == "https", **@tls }
+      response = Net::HTTP.start(url.hostname, url.port, nil, **options) do |to|
+        to.post(url.path + path, json, @headers.merge(headers))
       end
       status = response.code.to_i
       return JSON.parse(response.body, symbolize_names: true) if status == 200
 
-      temporary = status >= 500 || [408, 429].include?(status)
-      raise temporary ? Unavailable : Refused, "status #{status} #{detail(response.body)}".strip
+      cause = detail(response.body)
+      text = "status #{status} #{cause}".strip
+      raise Unavailable, text if status >= 500 || [408, 429].include?(status)
+
+      # Only a node's problem document is a refusal. A proxy's 404 page says nothing of the request.
+      raise cause ? Refused : Rejected, text
     end
 
     def detail(body)
