@@ -28,6 +28,9 @@ final class Environment: Sendable {
         var failure: (nanos: UInt64, error: StorageError)?
     }
 
+    /// Whether the thread that writes this file is waiting for disk space; it sets this itself.
+    let isWaitingForSpace: Atomic<Bool> = Atomic<Bool>(false)
+
     private let path: String
     private let mapBytes: Int
     private let owner: OwnerLock?
@@ -105,27 +108,14 @@ final class Environment: Sendable {
         _ tables: [(name: String, dbi: UInt32)],
         failedID: Int
     ) throws(StorageError) -> Mapping {
-        try replaceLockFile()
+        guard unsafe unlink(path + "-lock") == 0 || errno == ENOENT else {
+            throw systemError("unlink", path: path + "-lock")
+        }
         let mapping = try Mapping(path: path, mapBytes: mapBytes, owner: owner)
         // The page cache has kept a meta page that the disk has not: only a start can go on there.
         guard try mapping.adopt(tables) < failedID else {
             throw .other(call: "mdb_txn_commit", code: ENOSPC)
         }
         return mapping
-    }
-
-    /// Written in full: LMDB fills it through a map, where no room would be a signal.
-    private func replaceLockFile() throws(StorageError) {
-        let lock = path + "-lock"
-        guard unsafe unlink(lock) == 0 || errno == ENOENT else {
-            throw systemError("unlink", path: lock)
-        }
-        let descriptor = unsafe open(lock, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw systemError("open", path: lock) }
-        defer { close(descriptor) }
-        let zeros = [UInt8](repeating: 0, count: Limits.lockFileBytes)
-        let count = unsafe write(descriptor, zeros, zeros.count)
-        guard count >= 0 else { throw systemError("write", path: lock) }
-        guard count == zeros.count else { throw .full }
     }
 }

@@ -10,6 +10,7 @@
 internal import CLMDB
 internal import Glibc
 internal import Suppression
+internal import Synchronization
 
 /// An open file; one thread at a time.
 public final class ExpiringFile: Sendable {
@@ -17,32 +18,63 @@ public final class ExpiringFile: Sendable {
     public static let name = "handlers.mdb"
     private static let format: [UInt8] = [1]
 
-    private let environment: Environment
-    private let records: Table
-    private let notes: Table
+    private struct Opened: Sendable {
+        let environment: Environment
+        let records: Table
+        let notes: Table
+    }
+
+    private let directory: String
+    private let mapBytes: Int
+    /// Nil until the disk has had room to create the file.
+    private let opened: Mutex<Opened?> = Mutex(nil)
 
     /// Opens or creates it; whoever does owns the data directory.
     ///
-    /// It may grow to so many bytes.
+    /// It may grow to so many bytes. If the disk is too full to create it, `write` tries again.
     public init(directory: String, bytes: Int) throws(StorageError) {
-        let path = directory + "/" + ExpiringFile.name
+        self.directory = directory
+        mapBytes = bytes
         if let file = try PageFile.open(ExpiringFile.name, in: directory) {
             let findings: PageFindings = PageWalk.verify(file)
             guard findings.damaged.isEmpty else { throw findings.error }
+            let existing: Opened = try openFile()
+            opened.withLock { $0 = existing }
+        } else {
+            do throws(StorageError) { _ = try openedOrCreated() } catch {
+                guard case .full = error else { throw error }
+            }
         }
-        environment = try Environment(path: path, mapBytes: bytes, owner: nil)
+    }
+
+    private func openedOrCreated() throws(StorageError) -> Opened {
+        if let file = opened.withLock({ $0 }) { return file }
+        do throws(StorageError) {
+            let created: Opened = try openFile()
+            opened.withLock { $0 = created }
+            return created
+        } catch {
+            try ExpiringFile.remove(from: directory)
+            throw error
+        }
+    }
+
+    private func openFile() throws(StorageError) -> Opened {
+        let path = directory + "/" + ExpiringFile.name
+        let environment = try Environment(path: path, mapBytes: mapBytes, owner: nil)
         let tables = try environment.tables(["records", "notes"])
-        (records, notes) = (tables[0], tables[1])
+        let file = Opened(environment: environment, records: tables[0], notes: tables[1])
         let transaction = try WriteTransaction(environment)
         let key = Array("format".utf8)
         var found = Unsealed()
-        switch try transaction.read(key, in: notes, into: &found) {
+        switch try transaction.read(key, in: file.notes, into: &found) {
         case .absent:
-            try transaction.put(Record(key: key, value: ExpiringFile.format), in: notes)
+            try transaction.put(Record(key: key, value: ExpiringFile.format), in: file.notes)
             try transaction.commit()
         case .intact where found.value == ExpiringFile.format: break
         case .intact, .damaged: throw .corrupt("\(path) has another format")
         }
+        return file
     }
 
     /// Whether there is one in a data directory.
@@ -65,17 +97,18 @@ public final class ExpiringFile: Sendable {
     /// - Returns: the reaches that were written with them; empty without any.
     /// - Throws: `corrupt` for the first one that is damaged.
     public func read(_ body: ([UInt8]) -> Void) throws(StorageError) -> [UInt8] {
-        let transaction = try WriteTransaction(environment)
+        guard let file = opened.withLock({ $0 }) else { return [] }
+        let transaction = try WriteTransaction(file.environment)
         var buffer = Unsealed()
         var isDamaged = false
         func take(_ key: Span<UInt8>, _ value: Span<UInt8>) {
             do { try buffer.open(key: key, value: value) } catch { return isDamaged = true }
             body(buffer.bytes)
         }
-        let cursor = try transaction.cursor(records)
+        let cursor = try transaction.cursor(file.records)
         var isThere = try cursor.first(take)
         while isThere, !isDamaged { isThere = try cursor.next(take) }
-        switch try transaction.read(Array("reaches".utf8), in: notes, into: &buffer) {
+        switch try transaction.read(Array("reaches".utf8), in: file.notes, into: &buffer) {
         case .absent: return []
         case .intact where !isDamaged: return buffer.value
         case .intact, .damaged: throw .corrupt("\(ExpiringFile.name) is damaged")
@@ -94,15 +127,16 @@ public final class ExpiringFile: Sendable {
         limit: Int,
         isOver: ([UInt8]) -> Bool
     ) throws(StorageError) {
-        let transaction = try WriteTransaction(environment)
-        try prune(transaction, from: &position, limit: limit, isOver)
+        let file: Opened = try openedOrCreated()
+        let transaction = try WriteTransaction(file.environment)
+        try prune(file.records, transaction, from: &position, limit: limit, isOver)
         var record = Record()
         for bytes in changed {
             record.begin { $0.append(contentsOf: bytes[..<keyBytes]) }
             record.seal { $0.append(contentsOf: bytes[keyBytes...]) }
-            try transaction.put(record, in: records)
+            try transaction.put(record, in: file.records)
         }
-        try transaction.put(Record(key: Array("reaches".utf8), value: reaches), in: notes)
+        try transaction.put(Record(key: Array("reaches".utf8), value: reaches), in: file.notes)
         try transaction.commit()
     }
 
@@ -112,12 +146,14 @@ public final class ExpiringFile: Sendable {
         limit: Int,
         isOver: ([UInt8]) -> Bool
     ) throws(StorageError) {
-        let transaction = try WriteTransaction(environment)
-        try prune(transaction, from: &position, limit: limit, isOver)
+        guard let file = opened.withLock({ $0 }) else { return }
+        let transaction = try WriteTransaction(file.environment)
+        try prune(file.records, transaction, from: &position, limit: limit, isOver)
         try transaction.commit()
     }
 
     private func prune(
+        _ records: Table,
         _ transaction: borrowing WriteTransaction,
         from position: inout [UInt8],
         limit: Int,

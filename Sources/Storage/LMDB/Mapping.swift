@@ -37,6 +37,9 @@ final class Mapping: Sendable {
         mapBytes: Int,
         owner: OwnerLock?
     ) throws(StorageError) {
+        try LockFile.allocate(for: path)
+        var about = stat()
+        let isNew: Bool = unsafe stat(path, &about) == 0 ? about.st_size == 0 : errno == ENOENT
         var env: OpaquePointer?
         try check(unsafe mdb_env_create(&env), "mdb_env_create")
         guard let raw = unsafe env else { throw .other(call: "mdb_env_create", code: 0) }
@@ -70,6 +73,8 @@ final class Mapping: Sendable {
             try check(unsafe mdb_reader_check(raw, &dead), "mdb_reader_check")
         } catch {
             unsafe mdb_env_close(raw)
+            // A new file with only a part of its header would count as damaged from now on.
+            if isNew, case .full = error { unsafe unlink(path) }
             throw error
         }
         address = UInt(bitPattern: raw)
