@@ -3,6 +3,9 @@
 enum Limits {
     /// Nanoseconds for which an undo offers a part again: a checkpoint makes room within seconds.
     static let undoPatienceNanos: UInt64 = 30_000_000_000
+    /// Nanoseconds that a request waits without any checkpoint finishing: one among 10 M records
+    /// takes seconds, and tens of them on a slow disk.
+    static let checkpointSilenceNanos: UInt64 = 60_000_000_000
     /// Marks of an export read in one turn: about 0.5 ms, and 64 KiB of answer.
     static let exportPerTurnCount = 256
     /// Records that one page of recipients scans, in about 400 turns.

@@ -8,6 +8,7 @@ import NodeAPI
 import NodeCatalog
 import NodeShared
 package import Servers
+import Storage
 package import Suppression
 package import Wire
 package import WorkerCore
@@ -22,8 +23,10 @@ package class StateJob: Job {
     var door: Call.Door = .http
     var caller: Caller { Caller(door: door, exchange: exchange, asksForNodes: self is ReportJob) }
     /// Nothing is read before the state shows this; nil until the node loop has said.
-    package var through: UInt64? { didSet { isWaiting = false } }
+    package var through: UInt64? { didSet { (isWaiting, waitsForState) = (false, true) } }
     private var waitsForState = true
+    /// How far the state had come at the last look, and how long it may stay there.
+    private var progress: (watermark: UInt64, deadline: Deadline)?
     /// Some of the answer has left.
     package var hasBegun = false
     /// When the request arrived, on the lease clock.
@@ -44,12 +47,31 @@ package class StateJob: Job {
         do {
             guard let tenant = worker.catalog.tenant(tenant) else { return abort(on: worker) }
             waitsForState = try waitsForState && !worker.view.shows(through)
-            if waitsForState {
-                isWaiting = true
-                return false
-            }
+            if waitsForState { return try waitForCheckpoint(on: worker) }
             return try read(tenant, on: worker)
         } catch { return abort(on: worker) }
+    }
+
+    /// Waits, or responds with 503 and returns true if the checkpoint cannot be expected.
+    private func waitForCheckpoint(on worker: WorkerContext) throws -> Bool {
+        let now: RunningTime = worker.clock.now
+        let watermark: UInt64 = try worker.view.read { $0.watermark }
+        if progress?.watermark != watermark {
+            progress = (watermark, Deadline(after: Limits.checkpointSilenceNanos, from: now))
+        }
+        let isFull: Bool = try worker.view.read { $0.isCheckpointRefused }
+        guard isFull || progress?.deadline.hasPassed(at: now) == true else {
+            isWaiting = true
+            return false
+        }
+        let cause: String = isFull ? "is full" : "does not finish a write"
+        worker.respond(to: caller) {
+            $0.unavailable(
+                "This node cannot read its newest records, because its disk \(cause). "
+                    + "Use another node."
+            )
+        }
+        return true
     }
 
     private func abort(on worker: WorkerContext) -> Bool {

@@ -60,7 +60,7 @@ package class FencedUndoJob: RemovalJob {
 
     final override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
         let now: Instant = worker.now()
-        guard !isWriting, try worker.view.shows(through ?? .max) else {
+        guard !isWriting else {
             isWaiting = true
             return false
         }

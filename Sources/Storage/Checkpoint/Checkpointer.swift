@@ -8,6 +8,7 @@
 
 internal import CLMDB
 internal import Suppression
+internal import Synchronization
 
 /// Merges the log into the state. Lives on its own thread.
 struct Checkpointer {
@@ -18,7 +19,10 @@ struct Checkpointer {
     private let handover: Handover
     private let outlet: Outlet
     private let scanPageCount: Int
-    private var isStalled = false
+    private var isStalled: Bool {
+        get { state.environment.isWaitingForSpace.load(ordering: .relaxed) }
+        nonmutating set { state.environment.isWaitingForSpace.store(newValue, ordering: .relaxed) }
+    }
     private var owesMemory = false
     private var fill: FilterFill?
     private let digests: PartitionDigests
@@ -197,6 +201,7 @@ struct Checkpointer {
             checkpoint.raisedCounts = []
         }
         if isDone {
+            if !changes.isEmpty { isStalled = false }
             log.segments.free(through: checkpoint.watermark)
             try report(since: began)
         }

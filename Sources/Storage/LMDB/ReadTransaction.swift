@@ -8,6 +8,7 @@
 
 internal import CLMDB
 public import Suppression
+internal import Synchronization
 
 /// A mark as it lies on the disk.
 public enum StoredMark: Equatable, Sendable {
@@ -34,6 +35,9 @@ public enum StoredMark: Equatable, Sendable {
 
     /// Everything up to here shows in the snapshot.
     public private(set) var watermark: UInt64 = 0
+
+    /// Whether a full disk keeps `watermark` from rising.
+    public var isCheckpointRefused: Bool { environment.isWaitingForSpace.load(ordering: .relaxed) }
 
     /// Begins, and sleeps until `renew`.
     init(_ state: StateFile, digests: PartitionDigests = PartitionDigests()) throws(StorageError) {
