@@ -4,6 +4,7 @@ require "securerandom"
 require_relative "errors"
 require_relative "answer"
 require_relative "nodes"
+require_relative "preference_nodes"
 
 # The client for the Quell opt-out service. Bundler loads this file.
 module Quell
@@ -22,6 +23,7 @@ module Quell
     def initialize(nodes: ENV.fetch("QUELL_NODES", nil), key: ENV.fetch("QUELL_KEY", nil),
                    deadline: 5, fresh_for: 60, tls: {})
       @nodes = nodes.respond_to?(:post) ? nodes : Nodes.new(nodes, key, tls)
+      @preference_nodes = nodes.respond_to?(:post) ? nodes : PreferenceNodes.new(nodes, key, tls)
       @deadline = deadline
       @fresh_for = fresh_for
     end
@@ -52,6 +54,19 @@ module Quell
       end
     end
 
+    # Which topics of a stream the recipient gets, and the `version` that `set_preferences` needs.
+    def preferences(address, stream:)
+      query = URI.encode_www_form(address: bare(address), stream:).gsub("+", "%20")
+      request_preferences("/v1/preferences?#{query}", {})
+    end
+
+    # Turns topics on or off, and returns the new state, in which a topic may still be stopped.
+    # Raises Conflict if the recipient has opted out since `version`.
+    def set_preferences(address, stream:, topics:, version: nil, evidence: nil, lift: nil, ref: nil)
+      body = { address: bare(address), stream:, topics:, version:, evidence:, lift:, ref: }
+      request_preferences("/v1/preferences", body)
+    end
+
     # Has Quell count what enforcement would do.
     def observe(addresses, fields, deadline)
       addresses.map { |one| bare(one) }.each_slice(BATCH) do |part|
@@ -72,6 +87,15 @@ module Quell
       return "" unless text.valid_encoding? && text.bytesize <= LONGEST_BYTES
 
       text[NAME_AND_ADDRESS, 1] || text
+    end
+
+    def request_preferences(path, body)
+      state = @preference_nodes.post(path, body, @deadline) do |response|
+        next response if response in { version: String, topics: Array } | { conflict: String }
+
+        raise Unavailable, "the response has no preferences"
+      end
+      state[:conflict] ? raise(Conflict, "status 409 #{state[:conflict]}") : state
     end
 
     def decide(path, addresses, refs, question, deadline)
@@ -105,7 +129,8 @@ module Quell
       given.zip(decided).map do |address, one|
         next one if one && !one.unknown?
 
-        Answer.new(address, { reason: e.message }, fresh, one&.stream_class)
+        result = { reason: e.message, rejected: e.is_a?(Rejected) }
+        Answer.new(address, result, fresh, one&.stream_class)
       end
     end
 

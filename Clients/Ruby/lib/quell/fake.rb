@@ -10,6 +10,8 @@ module Quell
                  pause].freeze
     TENANT_WIDE = %w[legal erasure complaint].freeze
     STOP_TRANSACTIONAL = %w[legal erasure hard_bounce manual].freeze
+    # The reasons that turning a topic on removes.
+    OPT_OUTS = %w[unsubscribe import pause].freeze
     ADDRESS = /\A[^\s@<>,]+@[^\s@<>,]+\z/
 
     attr_accessor :down
@@ -32,6 +34,8 @@ module Quell
     def post(path, body, _seconds, _headers = {})
       raise Unavailable, "the fake is down" if down
       return yield({ outcomes: [] }) if path == "/v1/observe"
+      return yield change_preferences(body) if path == "/v1/preferences"
+      return yield preferences(*URI.decode_www_form(URI(path).query).map(&:last)) if path["?"]
 
       scope = scope_of(body[:stream].to_s, (body[:topic] || "*").to_s)
       return yield store(body[:address], scope, body) if path == "/v1/suppressions"
@@ -57,17 +61,70 @@ module Quell
         raise Refused, "status 400 Invalid reason or address."
       end
 
-      @records << [address.downcase, TENANT_WIDE.include?(reason) ? %w[* *] : scope, reason]
+      @records << [address.downcase, TENANT_WIDE.include?(reason) ? %w[* *] : scope, reason, []]
       { id: @records.size.to_s, durability: "quorum" }
     end
 
-    def reason_for(address, scope)
-      return "invalid" unless ADDRESS.match?(address)
-
-      found = @records.select do |who, stopped, _|
-        who == address.downcase && stopped.zip(scope).all? { |a, b| a == b || [a, b].include?("*") }
+    # A record holds an address, a scope, a reason, and the scopes that were turned on since.
+    def stopping(address, scope)
+      reasons = transactional?(scope) ? STOP_TRANSACTIONAL : REASONS
+      @records.select do |who, stopped, reason, exceptions|
+        who == address.downcase && reasons.include?(reason) &&
+          stopped.zip(scope).all? { |a, b| a == b || [a, b].include?("*") } &&
+          !exceptions.intersect?([scope, [scope.first, "*"], *([stopped] if scope.last == "*")])
       end
-      ((transactional?(scope) ? STOP_TRANSACTIONAL : REASONS) & found.map(&:last)).first
+    end
+
+    def reasons_for(address, scope) = REASONS & stopping(address, scope).map { _1[2] }
+
+    def reason_for(address, scope)
+      ADDRESS.match?(address) ? reasons_for(address, scope).first : "invalid"
+    end
+
+    def preferences(address, stream)
+      raise Refused, "status 400 Invalid address." unless ADDRESS.match?(address)
+      raise Refused, "status 400 Preferences belong to one stream." if stream == "*"
+
+      state = lambda do |topic|
+        stopped_by = reasons_for(address, scope_of(stream, topic))
+        { allowed: stopped_by.empty?, stopped_by: }
+      end
+      { version: "#{address.downcase} #{stream} #{@records.size}", stream:, **state["*"],
+        topics: @topics[stream].map do |name|
+          { name:, title: name, description: nil, hidden: false, **state[name] }
+        end }
+    end
+
+    def change_preferences(body)
+      address = body[:address]
+      stream = preferences(address, body[:stream].to_s)[:stream]
+      unless body[:topics].values.all? { [true, false].include?(_1) }
+        raise Refused, "status 400 Each topic must be true or false."
+      end
+
+      on, off = body[:topics].keys.partition { body[:topics][_1] }
+                             .map { |topics| topics.map { scope_of(stream, _1.to_s) } }
+      conflict = turn_on(address, on, body) if on.any?
+      off.each { |scope| store(address, scope, {}) }
+      conflict || preferences(address, stream)
+    end
+
+    # Returns the response for a conflict, or nil.
+    def turn_on(address, scopes, body)
+      seen = body[:version].to_s.dup.delete_prefix!("#{address.downcase} #{body[:stream]} ")
+      unless seen && body[:evidence]&.any?
+        raise Refused, "status 400 Turning a topic on needs `evidence` and their `version`."
+      end
+
+      reasons = ["erasure", *OPT_OUTS, *body[:lift]&.map(&:to_s)]
+      found = scopes.to_h { |one| [one, stopping(address, one).select { reasons.include?(_1[2]) }] }
+      newer = @records.drop(seen.to_i)
+      if found.values.flatten(1).any? { _1[2] == "erasure" || newer.include?(_1) }
+        return { conflict: "The recipient has opted out since `version`, or was erased." }
+      end
+
+      found.each { |scope, records| records.each { _1.last << scope } }
+      nil
     end
 
     def result(address, scope, with_link)
