@@ -37,6 +37,52 @@ class BatchJob < ActiveJob::Base
   def perform(mails) = mails.each { |one| ShopMailer.letter(one).deliver_now }
 end
 
+module ActiveJob
+  # Debian has no Rails 8.1. Like its module, this one queues the job again from `around_perform`.
+  module Continuable
+    attr_reader :continuation
+
+    def self.included(job) = job.around_perform(:continue)
+    def serialize = super.merge("continuation" => continuation)
+
+    def deserialize(data)
+      super
+      @continuation = data["continuation"] || { "completed" => [] }
+    end
+
+    def step(name)
+      return if continuation["completed"].include?(name)
+
+      yield
+      continuation["completed"] += [name]
+      raise Interrupt # As after an isolated step.
+    end
+
+    def continue
+      yield
+    rescue Interrupt, StandardError
+      retry_job
+    end
+  end
+end
+
+# Sends each message in a step of its own.
+class StepsJob < ActiveJob::Base
+  include ActiveJob::Continuable
+
+  def perform(mails)
+    mails.each_with_index { |one, index| step(index.to_s) { ShopMailer.letter(one).deliver_now } }
+  end
+end
+
+# Sends the same message on every run, and queues its own next run.
+class DailyJob < ActiveJob::Base
+  def perform(mail)
+    ShopMailer.letter(mail).deliver_now
+    enqueue(wait: 86_400)
+  end
+end
+
 # Each public method is a command.
 class Commands
   def configure(port, client, settings)
@@ -44,7 +90,9 @@ class Commands
     ShopMailer.delivery_method = port ? :smtp : :test
     ShopMailer.smtp_settings = { address: "127.0.0.1", port:, read_timeout: nil }
     @client = client["nodes"] ? Quell::Client.new(**client.symbolize_keys) : Quell::Fake.new.client
-    Quell::Mailer.configure(client: @client, classify: method(:classify), **settings.symbolize_keys)
+    @log = StringIO.new
+    Quell::Mailer.configure(client: @client, classify: method(:classify), logger: Logger.new(@log),
+                            **settings.symbolize_keys)
     nil
   end
 
@@ -53,6 +101,22 @@ class Commands
     again
   end
 
+  # Sends through a provider's API. Returns what the application can read afterwards.
+  def provide(name, port, given, attributes)
+    require_relative "providers"
+    mail = ShopMailer.letter(given).message
+    mail.delivery_method(PROVIDERS.fetch(name), host: "127.0.0.1", port:, secure: false,
+                                                api_token: "test", return_response: true)
+    attributes.each { |attribute, value| mail.public_send("#{attribute}=", value) }
+    response = mail.deliver!
+    { status: mail.quell_status, ids: mail.quell_message_ids, response: response.to_s,
+      message_id: mail.message_id, postmark_response: mail.postmark_response&.fetch("MessageID"),
+      **%w[X-PM-Message-Id ses_message_id].to_h { [_1, mail[_1]&.value] } }
+  end
+
+  def log = @log.string
+  def forget_client = (Quell::Mailer.settings.client = nil)
+  def start(job, argument) = Object.const_get(job).perform_later(argument).job_id
   def again = @last.deliver_now.quell_status
   def bypass(given) = ShopMailer.letter(given).tap { _1.quell_checked = true }.deliver_now.subject
   def enqueue(mails) = mails.each { |one| ShopMailer.letter(one).deliver_later }.size
@@ -71,6 +135,13 @@ class Commands
   end
 
   def suppress(address, stream, topic, reason) = @client.suppress(address, stream:, topic:, reason:)
+
+  def preferences(address) = @client.preferences(address, stream: "marketing")
+
+  def set_preferences(address, topics, version)
+    @client.set_preferences(address, stream: :marketing, topics:, version:,
+                                     evidence: { method: "double-opt-in" })
+  end
 
   def check(addresses, stream, topic)
     answers = @client.check(addresses, stream:, topic:)

@@ -1,0 +1,88 @@
+# frozen_string_literal: true
+
+# Delivery methods for mailer.rb: Postmark's own, and stand-ins for the gems that Debian lacks.
+# A stand-in reads the same parts of a message as its gem, and stores the provider's ID in the same
+# place. All of them post Postmark's form of request to the test's server.
+
+require "net/http"
+require "postmark"
+
+Mail::Message.attr_accessor :mailgun_headers, :mailgun_variables
+
+# What the stand-ins share.
+class StandIn
+  attr_reader :settings
+
+  def initialize(settings)
+    @settings = settings
+  end
+
+  private
+
+  # Returns the provider's ID.
+  def post(mail, headers, to: mail.destinations, values: nil)
+    body = { To: to.join(", "), TextBody: (mail.text_part || mail).decoded, TemplateModel: values,
+             Headers: headers.map { |name, value| { Name: name, Value: value } } }
+    url = URI("http://#{settings[:host]}:#{settings[:port]}/")
+    JSON.parse(Net::HTTP.post(url, JSON.generate(body)).body).fetch("MessageID")
+  end
+
+  def given(mail, name) = mail[name]&.unparsed_value
+
+  def plain_headers(mail) = mail.header_fields.to_h { [_1.name, _1.value] }.except("headers")
+end
+
+# resend: remembers the first message's headers, and lets the hash in `headers` override them.
+class ResendStandIn < StandIn
+  def deliver!(mail)
+    @remembered ||= plain_headers(mail)
+    own = given(mail, :headers).to_h.transform_keys(&:to_s)
+    mail.message_id = post(mail, @remembered.merge(own))
+  end
+end
+
+# mailgun-ruby: sends `mailgun_headers` as well as the message's headers.
+class MailgunStandIn < StandIn
+  def deliver!(mail)
+    headers = mail.mailgun_headers.to_h.merge(plain_headers(mail))
+    mail.message_id = post(mail, headers, values: mail.mailgun_variables)
+  end
+end
+
+# aws-actionmailer-ses, with version 1 of the API: sends the encoded message to its envelope.
+class SesStandIn < StandIn
+  def deliver!(mail)
+    headers = Mail.new(mail.to_s).header_fields.map { [_1.name, _1.value] }
+    mail.header[:ses_message_id] = post(mail, headers, to: destinations(mail))
+  end
+
+  def destinations(mail) = mail.smtp_envelope_to
+end
+
+# With version 2, an explicit envelope takes the place of To, but not of Cc and Bcc.
+class SesV2StandIn < SesStandIn
+  def destinations(mail)
+    [*(mail.instance_variable_get(:@smtp_envelope_to) || mail.to), *mail.cc, *mail.bcc]
+  end
+end
+
+module SendGridActionMailer
+  # Sends only the headers in `headers`, and a further message for each of the `personalizations`.
+  # The application finds the ID in the response.
+  class DeliveryMethod < StandIn
+    def deliver!(mail)
+      entries = given(mail, :personalizations).to_a.map(&:deep_stringify_keys)
+      entries << { "to" => mail.destinations.map { { "email" => _1 } } } if mail.destinations.any?
+      entries.map do |entry|
+        people = entry.fetch("to") + entry.values_at("cc", "bcc").flat_map(&:to_a)
+        post(mail, given(mail, :headers).to_h.merge(entry["headers"].to_h),
+             to: people.map { _1["email"] },
+             values: entry["dynamic_template_data"] || given(mail, :dynamic_template_data))
+      end.first
+    end
+  end
+end
+
+PROVIDERS = { "postmark" => Mail::Postmark, "resend" => ResendStandIn, "mailgun" => MailgunStandIn,
+              "ses" => SesStandIn, "ses_v2" => SesV2StandIn,
+              "sendgrid" => SendGridActionMailer::DeliveryMethod }.freeze
