@@ -99,7 +99,8 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("quell")
     for name in ("Clients/Ruby", "Clients/PHP"):
         shutil.copytree(ROOT / name, folder / name)
-    shutil.copy(ROOT / "composer.json", folder)
+    for name in ("composer.json", "Clients/quell-client.gemspec"):
+        shutil.copy(ROOT / name, folder / name)
     for words in (["init", "-b", "main"], ["add", "."], ["commit", "-m", "Add the clients"]):
         run("git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words, cwd=folder)
     return folder
@@ -112,21 +113,25 @@ def test_the_built_gem_matches_its_types(own: Cluster, clone: Path, tmp_path: Pa
     env |= {"RBS_TEST_TARGET": "Quell::*", "RBS_TEST_OPT": f"-I gems/quell-client-{VERSION}/sig"}
     assert (tmp_path / f"gems/quell-client-{VERSION}/sig/quell.rbs").exists()
     printed = run("ruby", "-rrbs/test/setup", "-rquell/client", "-e",
-                  blocks("rails.md", "ruby")[1], cwd=tmp_path, env=env)
-    assert re.fullmatch(r"ann@example.com https://\S+\n", printed)
+                  "".join(blocks("rails.md", "ruby")[1:3]), cwd=tmp_path, env=env)
+    assert re.fullmatch(r"ann@example.com https://\S+\ntrue\n", printed)
 
 
 def test_the_rails_guide(own: Cluster, clone: Path, tmp_path: Path) -> None:
-    settings, client, fake = blocks("rails.md", "ruby")
-    entry, = re.findall('`(gem ".*?)`', (ROOT / "Docs/sending/rails.md").read_text())
+    settings, client, _, fake = blocks("rails.md", "ruby")
+    add, = re.findall("`(bundle add .*?)`", (ROOT / "Docs/sending/rails.md").read_text())
     write(tmp_path, {
         "Gemfile": 'gem "railties"\ngem "actionmailer"\ngem "net-smtp"\ngem "net-imap"\n'
-                   'gem "net-pop"\n' + entry.replace("URL", f"file://{clone}"),
+                   'gem "net-pop"\n',
         "config/initializers/quell.rb": settings, "app.rb": RAILS % (client, fake)})
     env = environment(own) | {"HOME": str(tmp_path), "GEM_HOME": str(tmp_path / "gems")}
-    run("bundle", "install", cwd=tmp_path, env=env)
-    printed = run("ruby", "app.rb", cwd=tmp_path, env=env)
+    run(*add.replace("URL", f"file://{clone}").split(), cwd=tmp_path, env=env)
+    printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"RAILS_ENV": "production"})
     assert printed.split()[2:] == ["suppressed", "sent", "suppressed", "1"]
+    # In development the fake decides, which needs no key and has no record of Bob.
+    write(tmp_path, {"app.rb": RAILS % ("", fake)})
+    printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"QUELL_KEY": ""})
+    assert printed.split() == ["sent", "sent", "suppressed", "1"]
 
 
 @pytest.mark.parametrize("source", ["vcs", "artifact"])

@@ -13,7 +13,6 @@ import pytest
 from chroot import use_every_library
 from cluster import DEADLINE, ROOT, Cluster, call, eventually, free_block
 from conda import from_conda
-from mailers import blocks
 from once import built_once
 from tours import Operator, commands
 
@@ -258,14 +257,12 @@ def test_the_rails_guide_prepares_a_node(packages, tmp_path):
     if subprocess.run(["unshare", "--mount", "--net", "true"], check=False).returncode:
         pytest.skip("installing the package needs root, with mount and network namespaces")
     *steps, add_key = re.findall("`(sudo .*?)`", (ROOT / "Docs/sending/rails.md").read_text())
-    settings, = blocks("move-to-quell.md", "yaml")
     operator = Operator(tmp_path, packages[0])
     try:
-        operator.follow(f"cat >settings.yaml <<'END'\n{settings}END", [])
         for command in steps:
             operator.follow(command, ["..."])
         operator.type(f"export QUELL_URL=127.0.0.1:8100 QUELL_API_KEY=$({add_key})")
-        link = operator.type("quell link ada@example.com --stream marketing --topic news")
+        link = operator.type("quell link ada@example.com --stream marketing")
         assert link.startswith("https://unsubscribe.example.com/")
     finally:
         operator.leave()
