@@ -101,8 +101,19 @@ $commands = new class {
         $events->addSubscriber(new Quell\Symfony\MessengerSubscriber());
         $events->addSubscriber(new EventListener\AddErrorDetailsStampListener());
         $withoutPauses = new Messenger\Retry\MultiplierRetryStrategy(delayMilliseconds: 0);
+        // Symfony 7 also waits until a postponed message is due.
+        $atOnce = new class ($this->queue) implements Messenger\Transport\Sender\SenderInterface {
+            public function __construct(private InMemoryTransport $queue)
+            {
+            }
+
+            public function send(Messenger\Envelope $envelope): Messenger\Envelope
+            {
+                return $this->queue->send($envelope->withoutAll(Messenger\Stamp\DelayStamp::class));
+            }
+        };
         $events->addSubscriber(new EventListener\SendFailedMessageForRetryListener(
-            new ServiceLocator(['mail' => fn () => $this->queue]),
+            new ServiceLocator(['mail' => fn () => $atOnce]),
             new ServiceLocator(['mail' => fn () => $withoutPauses]),
         ));
         $count = count($this->queue->get());
@@ -122,6 +133,16 @@ $commands = new class {
     public function suppress(mixed ...$arguments): array
     {
         return $this->client->suppress(...$arguments);
+    }
+
+    public function preferences(mixed ...$arguments): array
+    {
+        return $this->client->preferences(...$arguments);
+    }
+
+    public function setPreferences(mixed ...$arguments): array
+    {
+        return $this->client->setPreferences(...$arguments);
     }
 
     public function check(mixed ...$arguments): array

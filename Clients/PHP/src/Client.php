@@ -14,12 +14,14 @@ final class Client
     /** Text that may name a second recipient does not match, and the node reports it as invalid. */
     private const NAME_AND_ADDRESS = '/^(?:"[^"]*"\s*|[^"<>@]*)<([^<>]*)>$/D';
 
+    private ?Nodes $sharedNodes = null;
+
     /**
      * @param string|list<string>|Nodes|null $nodes
      * @param array<int, mixed> $curlOptions Such as CURLOPT_CAINFO.
      */
     public function __construct(
-        private string|array|Nodes|null $nodes = null,
+        private readonly string|array|Nodes|null $nodes = null,
         #[\SensitiveParameter] private readonly ?string $key = null,
         private readonly float $deadline = 5,
         private readonly float $freshFor = 60,
@@ -98,6 +100,42 @@ final class Client
     }
 
     /**
+     * Which topics of a stream the recipient gets, and the `version` that setPreferences() needs.
+     *
+     * @return array{version: string, allowed: bool, topics: array<string, array<string, mixed>>}
+     * @throws Refused|Unavailable
+     */
+    public function preferences(string $address, string $stream): array
+    {
+        $fields = ['address' => self::bare($address), 'stream' => $stream];
+        $query = http_build_query($fields, '', '&', PHP_QUERY_RFC3986);
+        return $this->requestPreferences("/v1/preferences?$query", []);
+    }
+
+    /**
+     * Turns topics on or off, and returns the new state, in which a topic may still be stopped.
+     *
+     * @param array<string, bool> $topics
+     * @param array<string, mixed>|null $evidence Needed to turn a topic on, and so is $version.
+     * @param list<string>|null $lift Further reasons to remove, such as `complaint`.
+     * @return array{version: string, allowed: bool, topics: array<string, array<string, mixed>>}
+     * @throws Conflict|Refused|Unavailable
+     */
+    public function setPreferences(
+        string $address,
+        string $stream,
+        array $topics,
+        ?string $version = null,
+        ?array $evidence = null,
+        ?array $lift = null,
+        ?string $ref = null,
+    ): array {
+        $body = compact('stream', 'version', 'evidence', 'lift', 'ref')
+            + ['address' => self::bare($address), 'topics' => (object) $topics];
+        return $this->requestPreferences('/v1/preferences', $body);
+    }
+
+    /**
      * @internal Has Quell count what enforcement would do.
      * @param list<string> $addresses
      * @param array<string, mixed> $fields
@@ -120,12 +158,31 @@ final class Client
     /** Created on first use, so that a missing variable cannot stop mail in observe mode. */
     private function nodes(): Nodes
     {
+        return $this->sharedNodes ??= $this->connect(HttpNodes::class);
+    }
+
+    /** @param class-string<HttpNodes|PreferenceNodes> $class */
+    private function connect(string $class): Nodes
+    {
         $variable = fn (string $name): string => (string) ($_ENV[$name] ?? getenv($name));
-        return $this->nodes instanceof Nodes ? $this->nodes : $this->nodes = new HttpNodes(
+        return $this->nodes instanceof Nodes ? $this->nodes : new $class(
             implode(' ', (array) ($this->nodes ?? $variable('QUELL_NODES'))),
             trim($this->key ?? $variable('QUELL_KEY')),
             $this->curlOptions,
         );
+    }
+
+    /**
+     * @param array<string, mixed> $body
+     * @return array<string, mixed> The response, with its topics by name.
+     */
+    private function requestPreferences(string $path, array $body): array
+    {
+        $read = fn (array $state): array
+            => isset($state['version']) && is_array($state['topics'] ?? null)
+                ? ['topics' => array_column($state['topics'], null, 'name')] + $state
+                : throw new Unavailable('the response has no preferences');
+        return $this->connect(PreferenceNodes::class)->post($path, $body, $this->deadline, $read);
     }
 
     /** An empty address replaces text that would fail the whole request, and is invalid too. */
@@ -175,7 +232,8 @@ final class Client
         try {
             $this->nodes()->post($path, $body, $deadline, $read);
         } catch (Unavailable $error) {
-            $result = ['reason' => $error->getMessage()];
+            $isRejected = $error->getCode() === Unavailable::REJECTED;
+            $result = ['reason' => $error->getMessage(), 'rejected' => $isRejected];
             $decided += array_map(fn ($one) => new Answer($one, $result, $fresh, $class), $given);
         }
         ksort($decided);

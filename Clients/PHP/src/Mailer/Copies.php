@@ -6,6 +6,7 @@ namespace Quell\Mailer;
 
 use Symfony\Component\Mime\Address;
 use Symfony\Component\Mime\Email;
+use Symfony\Component\Mime\Header\ParameterizedHeader;
 use Symfony\Component\Mime\Message;
 use Symfony\Component\Mime\Part\AbstractMultipartPart;
 use Symfony\Component\Mime\Part\AbstractPart;
@@ -49,6 +50,13 @@ final class Copies
         return $this->message->getHeaders()->getHeaderBody($header) ?? [];
     }
 
+    /** Also finds a placeholder that cannot be replaced. */
+    public function hasPlaceholder(): bool
+    {
+        return $this->needsLink || Placeholder::isIn($this->fixedText)
+            || self::headerWithPlaceholder($this->message, []) !== null;
+    }
+
     public function validate(bool $isSkipped): void
     {
         if ($isSkipped && $this->needsLink) {
@@ -60,7 +68,8 @@ final class Copies
         foreach ($this->texts as $text) {
             Placeholder::replace($text, '');
         }
-        self::refuseInHeaders($this->message, $isSkipped ? '' : 'list-unsubscribe');
+        $replaced = $isSkipped ? [] : ProviderFields::namesOf('List-Unsubscribe');
+        self::refuseInHeaders($this->message, $replaced);
         $dkim = $this->message->getHeaders()->getHeaderBody('DKIM-Signature');
         if ($dkim && ($this->needsLink || stripos($dkim, Plan::PREFIX) !== false)) {
             throw new InvalidMessage('header', 'cannot change a signed message; sign it later');
@@ -80,18 +89,22 @@ final class Copies
     public function build(?string $url, array $added): Message
     {
         $copy = clone $this->message;
+        if ($copy instanceof Email) {
+            self::cloneAttachments($copy);
+        }
         $headers = $copy->getHeaders();
         foreach (preg_grep('/^' . Plan::PREFIX . '/', $headers->getNames()) as $name) {
             $headers->remove($name);
         }
         foreach ($added as $name => $value) {
-            if ($name !== 'List-Id' || !$headers->has($name)) {
-                $headers->remove($name);
+            $present = array_filter(ProviderFields::namesOf($name), $headers->has(...));
+            if ($name !== 'List-Id' || !$present) {
+                array_map($headers->remove(...), $present);
                 $headers->addTextHeader($name, $value);
                 $headers->get($name)->setMaxLineLength(self::LINE_BYTES);
             }
         }
-        self::refuseInHeaders($copy, '');
+        self::refuseInHeaders($copy, []);
         foreach ($this->texts as $kind => $text) {
             $text = $this->needsLink ? Placeholder::replace($text, $url) : $text;
             // Setting an unchanged text would change the MIME boundaries under a signature.
@@ -139,13 +152,35 @@ final class Copies
         return $part instanceof TextPart && !$part instanceof DataPart ? $part->getBody() : '';
     }
 
-    private static function refuseInHeaders(Message $message, string $except): void
+    /** Sending can rename an embedded image, which the next copy's HTML would then not find. */
+    private static function cloneAttachments(Email $copy): void
+    {
+        $property = new \ReflectionProperty(Email::class, 'attachments');
+        $parts = $property->getValue($copy);
+        $clone = fn (mixed $one): mixed => $one instanceof DataPart ? clone $one : $one;
+        // Symfony 5 keeps each part in an array.
+        $each = fn (mixed $one): mixed => is_array($one) ? array_map($clone, $one) : $clone($one);
+        $property->setValue($copy, array_map($each, $parts));
+    }
+
+    /** @param list<string> $except */
+    private static function refuseInHeaders(Message $message, array $except): void
+    {
+        if ($name = self::headerWithPlaceholder($message, $except)) {
+            throw Placeholder::error("in the header $name");
+        }
+    }
+
+    /** @param list<string> $except */
+    private static function headerWithPlaceholder(Message $message, array $except): ?string
     {
         foreach ($message->getHeaders()->all() as $name => $header) {
-            $body = $header->getBody();
-            if ($name !== $except && is_string($body) && Placeholder::isIn($body)) {
-                throw Placeholder::error("in the header {$header->getName()}");
+            $parameters = $header instanceof ParameterizedHeader ? $header->getParameters() : [];
+            $texts = array_filter([$header->getBody(), ...array_values($parameters)], 'is_string');
+            if (!in_array($name, $except, true) && array_filter($texts, Placeholder::isIn(...))) {
+                return $header->getName();
             }
         }
+        return null;
     }
 }

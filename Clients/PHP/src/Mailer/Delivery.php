@@ -39,6 +39,13 @@ final class Delivery
         $this->fingerprint = substr(hash('sha256', "{$plan->origins[0]}\0$content"), 0, 20);
     }
 
+    /** Whether a mail server has refused a message for good. */
+    public static function isRefusal(TransportExceptionInterface $error): bool
+    {
+        return str_starts_with($error->getMessage(), 'Expected response code')
+            && $error->getCode() >= 500;
+    }
+
     public function run(): ?SentMessage
     {
         if (!$this->plan->recipients) {
@@ -116,6 +123,7 @@ final class Delivery
         if ($this->isMarketing) {
             $this->settings->noteMarketing($this->plan->stream);
         }
+        $this->plan->refuseUncheckedRecipients(fn (): bool => $this->isMarketing);
         $groups = $this->groups(array_filter($answers, $this->admit(...)));
         if (count($groups) > 1) {
             $this->plan->copies->bufferAttachments();
@@ -142,18 +150,18 @@ final class Delivery
     private function admit(Answer $answer): bool
     {
         if ($answer->isUnknown()) {
-            if (!$this->failsOpen()) {
+            if (!$this->failsOpen() || !$answer->isOutage()) {
                 throw $this->notSent("Quell cannot decide: $answer->reason");
             }
             $this->settings->warn("sends {$this->plan->stream} mail unchecked: $answer->reason");
         } elseif ($answer->notBefore) {
             $this->attempt->status[$answer->address] = 'postponed';
             $this->due[] = $answer->notBefore;
-        } elseif ($answer->reason === 'invalid') {
-            $this->attempt->status[$answer->address] = 'invalid';
-            $this->settings->warn('dropped an invalid address');
         } elseif ($answer->mustDrop()) {
-            $this->attempt->status[$answer->address] = 'suppressed';
+            $status = $answer->reason === 'invalid' ? 'invalid' : 'suppressed';
+            $this->attempt->status[$answer->address] = $status;
+            $origin = $this->plan->origins[0];
+            $this->settings->warn("dropped a recipient of $origin: $answer->reason");
         }
         return $this->attempt->status[$answer->address] === 'unsent';
     }
@@ -185,6 +193,9 @@ final class Delivery
         // An API transport would show the return path as the author.
         if (!preg_match('~^smtps?://(?!sendmail$)~', $transport)) {
             $entries = $copies->narrowHeaders($copy, $addresses);
+            if ($added) {
+                ProviderFields::keepHeaders($copy, $transport);
+            }
             return [$copy, new CopyEnvelope($this->plan->envelope, $entries)];
         }
         $entries = array_map(fn (string $one) => new Address($one), $addresses);
@@ -202,18 +213,15 @@ final class Delivery
             $this->sent[] = $this->wrapped->sendCopy(
                 fn (string $transport): array => $this->copyFor($addresses, $answer, $transport),
             );
-            foreach ($addresses as $address) {
-                $this->job?->record($this->fingerprint, $address);
-            }
+            $this->job?->record($this->fingerprint, $addresses);
         } catch (TransportExceptionInterface $error) {
             // One recipient's failure must not stop the others, but a failed connection does.
             if (preg_match(self::CONNECTION_ERROR, $error->getMessage())) {
                 throw $error;
             }
             $this->error = $error;
-            $this->settings->warn("could not deliver a copy: code {$error->getCode()}");
-            $isSmtpReply = str_starts_with($error->getMessage(), 'Expected response code');
-            $outcome = $isSmtpReply && $error->getCode() >= 500 ? 'refused' : 'unsent';
+            $this->settings->warn("could not deliver a copy of {$this->plan->origins[0]}", $error);
+            $outcome = self::isRefusal($error) ? 'refused' : 'unsent';
         }
         foreach ($addresses as $address) {
             $this->attempt->status[$address] = $outcome;

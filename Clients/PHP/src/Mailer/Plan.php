@@ -38,6 +38,7 @@ final class Plan
         public readonly Envelope $envelope,
         public readonly array $origins,
         private readonly Settings $settings,
+        private readonly StreamClasses $classes,
     ) {
         $unique = [];
         foreach ($envelope->getRecipients() as $one) {
@@ -65,7 +66,43 @@ final class Plan
         $this->chooseStream();
         $this->copies = new Copies($this->message);
         $this->copies->validate($this->stream === null);
+        if ($this->stream !== null) {
+            $this->refuseUncheckedRecipients(fn () => $this->classes->isMarketing($this->stream));
+        }
         return $this;
+    }
+
+    /**
+     * Such recipients would get marketing mail after opting out, or another person's link.
+     *
+     * @param \Closure(): bool $isMarketing
+     */
+    public function refuseUncheckedRecipients(\Closure $isMarketing): void
+    {
+        $header = ProviderFields::withRecipients($this->message);
+        if ($header !== null && ($this->copies->needsLink || $isMarketing())) {
+            $text = "cannot check the recipients in $header; use To, Cc or Bcc";
+            throw new InvalidMessage('recipients', $text);
+        }
+    }
+
+    /** Whether the message has the placeholder, or its header or a rule names a marketing stream. */
+    public function isKnownAsMarketing(): bool
+    {
+        if (!$this->message instanceof Message) {
+            return false;
+        }
+        if ((new Copies($this->message))->hasPlaceholder()) {
+            return true;
+        }
+        $target = trim($this->message->getHeaders()->getHeaderBody(self::PREFIX . 'stream') ?? '');
+        if ($target === '') {
+            [$rule, $target] = $this->configuredTarget();
+            if ($rule === null || $target === 'skip' || $target === 'refuse') {
+                return false;
+            }
+        }
+        return $this->classes->isMarketing(preg_split('~[/:]~', $target)[0]);
     }
 
     /** The external ID belongs to the only address in To. */
@@ -145,10 +182,22 @@ final class Plan
             $this->stream = $stream;
         }
         $this->topic = $this->headers['topic'] ?? $this->topic;
+        if (!in_array($this->rule, ['message', 'callback'], true) && $this->hasLostTemplate()) {
+            $this->settings->warn("applies `$target` to a {$this->origins[0]} without a template's"
+                . ' name; set X-Quell-Stream on mail that you render before sending');
+        }
         if ($this->stream === null && ($target !== 'skip' || $this->topic !== null)) {
             $advice = 'set X-Quell-Stream, or add it to `streams`';
             throw new InvalidMessage('stream', "{$this->sender()} names no stream; $advice");
         }
+    }
+
+    /** Since Symfony 6.2, rendering clears the template's name, which a rule may be waiting for. */
+    private function hasLostTemplate(): bool
+    {
+        return $this->message instanceof TemplatedEmail
+            && $this->origins[0] === $this->message::class
+            && preg_grep('~[./]~', array_keys($this->settings->streams));
     }
 
     /** @return array{?string, string} The rule's name and its target. */

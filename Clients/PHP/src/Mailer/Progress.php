@@ -23,20 +23,26 @@ final class Progress
      * @param bool $isDeliveryJob True for the framework's own job for a message, which is the same
      *     message even if a retry renders other text.
      * @param class-string<NotSent> $errorClass
+     * @param \Closure|null $save Called after each copy, if the queue has a place for progress.
      */
     public function __construct(
         ?string $id = null,
         public readonly array $earlier = [],
         public readonly bool $isDeliveryJob = false,
         public readonly string $errorClass = NotSent::class,
+        private readonly ?\Closure $save = null,
     ) {
         $this->id = $id ?? bin2hex(random_bytes(16));
         $this->unmatched = array_count_values($earlier);
     }
 
-    public function record(string $message, string $address): void
+    /** @param list<string> $addresses The recipients of one delivered copy. */
+    public function record(string $message, array $addresses): void
     {
-        $this->added[] = self::key($message, $address);
+        foreach ($addresses as $address) {
+            $this->added[] = self::key($message, $address);
+        }
+        $this->save?->__invoke();
     }
 
     /** Each earlier copy counts once, because a job may send one message twice on purpose. */

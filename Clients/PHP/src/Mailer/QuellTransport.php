@@ -19,10 +19,13 @@ final class QuellTransport implements TransportInterface
     private readonly WrappedTransport $wrapped;
     /** @var \WeakMap<RawMessage, Attempt> */
     private readonly \WeakMap $attempts;
+    private readonly StreamClasses $classes;
 
     /**
      * @param EventDispatcherInterface|null $dispatcher The one that $transport uses, if any.
      * @param \WeakMap<RawMessage, class-string>|null $builders The class that built each message.
+     *     Only Laravel passes it.
+     * @param bool $onlyMarketing Whether other mail passes unchanged and unchecked.
      */
     public function __construct(
         TransportInterface $transport,
@@ -30,27 +33,34 @@ final class QuellTransport implements TransportInterface
         private readonly Settings $settings,
         private readonly Client $client = new Client(),
         private readonly ?\WeakMap $builders = null,
+        private readonly bool $onlyMarketing = false,
     ) {
         $this->wrapped = new WrappedTransport($transport, $dispatcher);
         $this->attempts = new \WeakMap();
+        $this->classes = new StreamClasses($client, $settings);
     }
 
     /** Returns the first copy, or null if there was none to send. */
     public function send(RawMessage $message, ?Envelope $envelope = null): ?SentMessage
     {
         $origins = Plan::originsOf($message, $this->builders[$message] ?? null);
+        if ($this->builders !== null) {
+            $envelope ??= Envelope::create($message);
+            $outer = Handover::of($envelope);
+            $origins = $outer ? $outer->origins : $origins;
+        }
+        if ($origins === null || !$this->appliesTo($message, $envelope, $origins)) {
+            return $this->wrapped->send($message, $envelope, $origins);
+        }
         if ($this->settings->mode === 'observe') {
             return $this->sendAndObserve($message, $envelope, $origins);
         }
-        $event = $this->wrapped->complete($message, $envelope);
-        if (method_exists($event, 'isRejected') && $event->isRejected()) {
-            return null;
+        try {
+            return $this->checkAndSend($message, $envelope, $origins);
+        } catch (\Throwable $error) {
+            $this->settings->warn("did not send $origins[0] to every recipient", $error);
+            throw $error;
         }
-        $plan = new Plan($event->getMessage(), $event->getEnvelope(), $origins, $this->settings);
-        $attempt = $this->attempts[$message] ??= new Attempt();
-        $plan->read();
-        return (new Delivery($plan, $attempt, $this->wrapped, $this->client, $this->settings))
-            ->run();
     }
 
     /** @return array<string, string> Each recipient's status after this message's last send(). */
@@ -64,23 +74,64 @@ final class QuellTransport implements TransportInterface
         return (string) $this->wrapped->transport;
     }
 
+    /**
+     * Keeps the wrapped transport's own methods, such as `messages()` or `getStream()`.
+     *
+     * @param array<mixed> $arguments
+     */
+    public function __call(string $method, array $arguments): mixed
+    {
+        $result = $this->wrapped->transport->$method(...$arguments);
+        return $result === $this->wrapped->transport ? $this : $result;
+    }
+
+    /** @param non-empty-list<string> $origins */
+    private function plan(RawMessage $mail, ?Envelope $to, array $origins): Plan
+    {
+        $to ??= Envelope::create($mail);
+        return new Plan($mail, $to, $origins, $this->settings, $this->classes);
+    }
+
+    /** @param non-empty-list<string> $origins */
+    private function appliesTo(RawMessage $mail, ?Envelope $to, array $origins): bool
+    {
+        try {
+            return !$this->onlyMarketing || $this->plan($mail, $to, $origins)->isKnownAsMarketing();
+        } catch (\Throwable $error) {
+            $this->settings->warn("cannot tell whether $origins[0] is marketing mail", $error);
+            return false;
+        }
+    }
+
+    /** @param non-empty-list<string> $origins */
+    private function checkAndSend(RawMessage $mail, ?Envelope $to, array $origins): ?SentMessage
+    {
+        $event = $this->wrapped->complete($mail, $to);
+        if (method_exists($event, 'isRejected') && $event->isRejected()) {
+            return null;
+        }
+        $attempt = $this->attempts[$mail] ??= new Attempt();
+        $plan = $this->plan($event->getMessage(), $event->getEnvelope(), $origins)->read();
+        return (new Delivery($plan, $attempt, $this->wrapped, $this->client, $this->settings))
+            ->run();
+    }
+
     /** Observes last, because reading a body that is a stream can consume it. */
     private function sendAndObserve(RawMessage $mail, ?Envelope $to, array $origins): ?SentMessage
     {
         $seen = [$mail, $to];
         $sent = $this->wrapped->listen(function (MessageEvent $event) use (&$seen): void {
             $seen = [$event->getMessage(), clone $event->getEnvelope()];
-        }, fn () => $this->wrapped->transport->send($mail, $to));
+        }, fn () => $this->wrapped->send($mail, $to));
         try {
             if ($this->client->isStalled()) {
                 throw new Unavailable('the nodes have just timed out');
             }
-            $envelope = $seen[1] ?? Envelope::create($mail);
-            $plan = new Plan($seen[0], $envelope, $origins, $this->settings);
+            $plan = $this->plan($seen[0], $seen[1] ?? Envelope::create($mail), $origins);
             $deadline = $this->settings->failOpenAfter;
             $this->client->observe($plan->recipients, $plan->observation(), $deadline);
         } catch (\Throwable $error) {
-            $this->settings->warn("did not observe a message: {$error->getMessage()}");
+            $this->settings->warn('did not observe a message', $error);
         }
         return $sent;
     }

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Quell\Mailer;
 
 use Psr\Log\LoggerInterface;
+use Quell\Fake;
 use Symfony\Component\Mime\Message;
 
 /** The validated options of QuellTransport. */
@@ -15,6 +16,7 @@ final class Settings
     public const TARGET = '~^(' . self::NAME . ')(?:[/:](' . self::NAME . '|\*))?$~D';
 
     public readonly ?\Closure $classify;
+    private bool $isLogging = false;
 
     /**
      * @param string $unclassified STREAM, STREAM/TOPIC, `skip` or `refuse`.
@@ -56,6 +58,17 @@ final class Settings
         return new self(...array_combine(array_map($camel, array_keys($config)), $config));
     }
 
+    /** @internal A test double that also knows the streams and topics of these settings. */
+    public function fake(): Fake
+    {
+        $streams = ['marketing' => ['news', 'offers']];
+        foreach (array_diff([$this->unclassified, ...$this->streams], ['skip', 'refuse']) as $one) {
+            preg_match(self::TARGET, $one, $found);
+            $streams[$found[1]][] = $found[2] ?? '*';
+        }
+        return new Fake($streams, ['transactional', ...$this->failOpenStreams]);
+    }
+
     /** @internal */
     public function failsOpen(?string $stream): bool
     {
@@ -71,9 +84,23 @@ final class Settings
         }
     }
 
-    /** @internal */
-    public function warn(string $text): void
+    /** @internal Omits the addresses in $cause, which mail servers and providers often quote. */
+    public function warn(string $text, ?\Throwable $cause = null): void
     {
-        $this->logger ? $this->logger->warning("Quell $text") : error_log("Quell $text");
+        if ($cause) {
+            $hide = fn (array $word) => str_contains($word[0], '@') ? '[address]' : $word[0];
+            $text .= ': ' . preg_replace_callback('/\S+/', $hide, $cause->getMessage());
+        }
+        // A logger that sends mail can cause another warning.
+        if (!$this->logger || $this->isLogging) {
+            error_log("Quell $text");
+            return;
+        }
+        $this->isLogging = true;
+        try {
+            $this->logger->warning("Quell $text");
+        } finally {
+            $this->isLogging = false;
+        }
     }
 }

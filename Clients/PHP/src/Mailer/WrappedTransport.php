@@ -50,7 +50,14 @@ final class WrappedTransport
             $copy->getHeaders()->remove('X-Transport');
             $event->setMessage($copy);
             $event->setEnvelope($envelope);
-        }, fn () => $this->transport->send(...$build((string) $this->transport)));
+        }, fn () => $this->send(...$build((string) $this->transport)));
+    }
+
+    /** @param non-empty-list<string>|null $origins Only for a message that Quell has not seen. */
+    public function send(RawMessage $mail, ?Envelope $to, ?array $origins = null): ?SentMessage
+    {
+        $send = fn (): ?SentMessage => $this->transport->send($mail, $to);
+        return $to ? Handover::during($to, $origins, $send) : $send();
     }
 
     /** Returns the result of $run, and calls $listener for the message that $run sends. */

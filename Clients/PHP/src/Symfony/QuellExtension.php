@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Quell\Symfony;
 
 use Quell\Client;
+use Quell\Fake;
 use Quell\Mailer\QuellTransport;
 use Quell\Mailer\Settings;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
@@ -25,7 +26,15 @@ final class QuellExtension extends Extension implements CompilerPassInterface
             $config['classify'] = new Reference($config['classify']);
         }
         $config['logger'] = new Reference($config['logger'] ?? 'logger');
-        $container->register(Client::class, Client::class);
+        $client = $container->register(Client::class, Client::class);
+        if ($config['fake'] ?? false) {
+            $container->register(Fake::class, Fake::class)
+                ->setFactory([new Reference(Settings::class), 'fake']);
+            $client->setFactory([new Reference(Fake::class), 'client']);
+        } else {
+            $client->setArguments([$config['nodes'] ?? null, $config['key'] ?? null]);
+        }
+        unset($config['fake'], $config['nodes'], $config['key']);
         $container->register(Settings::class, Settings::class)
             ->setFactory([Settings::class, 'fromConfig'])
             ->setArguments([$config]);

@@ -1,0 +1,115 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Quell\Laravel;
+
+use Illuminate\Contracts\Foundation\Application;
+use Illuminate\Mail\Events\MessageSending;
+use Illuminate\Mail\Transport\ArrayTransport;
+use Illuminate\Mail\Transport\LogTransport;
+use Illuminate\Support\Arr;
+use Quell\Client;
+use Quell\Fake;
+use Quell\Mailer\QuellTransport;
+use Quell\Mailer\Settings;
+use Symfony\Component\Mailer\Transport\TransportInterface;
+
+/**
+ * @internal Wraps Laravel's transports according to config/mail.php.
+ *
+ * The key `quell` applies to all mail of all mailers. A mailer with the transport `quell` applies
+ * to all of its own mail and, without that key, to the marketing mail of the other mailers.
+ */
+final class Transports
+{
+    private const OTHER_KEYS = [
+        'transport', 'name', 'mailer', 'nodes', 'key', 'fake', 'from', 'reply_to', 'to',
+    ];
+
+    /** @var \WeakMap<\Symfony\Component\Mime\RawMessage, class-string|null> */
+    private readonly \WeakMap $builders;
+
+    public function __construct(private readonly Application $app)
+    {
+        $this->builders = new \WeakMap();
+    }
+
+    /** @return array<string, mixed>|null The settings for mailers that have none of their own. */
+    public static function config(): ?array
+    {
+        $mailers = config('mail.mailers', []);
+        return config('mail.quell') ?? Arr::first(
+            [$mailers[config('mail.default') ?? ''] ?? [], ...array_values($mailers)],
+            fn (mixed $mailer): bool => ($mailer['transport'] ?? null) === 'quell',
+        );
+    }
+
+    public function noteBuilder(MessageSending $event): void
+    {
+        $this->builders[$event->message] = $event->data['__laravel_notification']
+            ?? $event->data['__laravel_mailable'] ?? null;
+    }
+
+    /** @param array<string, mixed> $config */
+    public function forQuellMailer(TransportInterface $transport, array $config): QuellTransport
+    {
+        return $this->wrap($transport, $config, onlyMarketing: false);
+    }
+
+    public function forAnyMailer(TransportInterface $transport): TransportInterface
+    {
+        if (config('mail.mailers.quell.unclassified') && !config('mail.mailers.quell.transport')) {
+            throw new \InvalidArgumentException('put `quell` beside `mailers` in config/mail.php');
+        }
+        $config = self::config();
+        if ($config === null || $transport instanceof QuellTransport) {
+            return $transport;
+        }
+        if (config('mail.quell') !== null) {
+            return $this->wrap($transport, $config, onlyMarketing: false);
+        }
+        // These deliver nothing. Tests and development use them instead of the `quell` mailer.
+        if ($transport instanceof ArrayTransport || $transport instanceof LogTransport) {
+            return $transport;
+        }
+        try {
+            return $this->wrap($transport, $config, onlyMarketing: true);
+        } catch (\InvalidArgumentException | \Error $error) {
+            $this->app['log']->warning("Quell cannot check other mailers: {$error->getMessage()}");
+            return $transport;
+        }
+    }
+
+    /** Quell cannot wrap the transports of a mail manager that the application has replaced. */
+    public function reportOtherManager(string $class): void
+    {
+        $problem = "Quell cannot check every mailer of $class";
+        if (config('mail.quell') !== null) {
+            throw new \LogicException("$problem; use mailers with the transport `quell`");
+        }
+        if (self::config() !== null) {
+            $this->app['log']->notice($problem);
+        }
+    }
+
+    /** @param array<string, mixed> $config */
+    private function wrap(
+        TransportInterface $transport,
+        array $config,
+        bool $onlyMarketing,
+    ): QuellTransport {
+        // Laravel's own `return_path` is an address, and Quell's is a switch.
+        $address = is_array($config['return_path'] ?? null) ? ['return_path'] : [];
+        $options = Arr::except($config, [...self::OTHER_KEYS, ...$address]);
+        $settings = Settings::fromConfig(['logger' => $this->app['log']] + $options);
+        if ($config['fake'] ?? false) {
+            $this->app->singletonIf(Fake::class, fn (): Fake => $settings->fake());
+            $this->app->singletonIf(Client::class, fn ($app) => $app[Fake::class]->client());
+        }
+        $client = $this->app->bound(Client::class) ? $this->app[Client::class]
+            : new Client($config['nodes'] ?? null, $config['key'] ?? null);
+        $builders = $this->builders;
+        return new QuellTransport($transport, null, $settings, $client, $builders, $onlyMarketing);
+    }
+}
