@@ -1,9 +1,7 @@
-"""Whole Ruby and PHP applications with their guides' settings, and Debian 13's newer frameworks.
+"""Whole Ruby and PHP applications with their guides' settings, and Debian's newer frameworks.
 
 Each application in applications/ sends a newsletter through its queue, and password resets to Ann,
-to Lea, who has left the newsletter, and to a dead address. The tests download two Debian systems,
-because Debian 13 has no Devise and Debian 12 has only Laravel 8. To keep those systems for the next
-run, name a folder in QUELL_TEST_SYSTEMS.
+to Lea, who has left the newsletter, and to a dead address.
 """
 
 import functools
@@ -26,18 +24,15 @@ from installing import environment, run
 from mailers import LINK, blocks, outage, write
 from milter import parsed
 from sending import MAIL_DOMAIN, Mail, Sink, assert_lint_passes, sending_cluster
+from systems import debian
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 
-PACKAGES = {
-    "bookworm": "ruby-rails ruby-devise ruby-sqlite3 ruby-delayed-job-active-record".split(),
-    "trixie": [*"""redmine redmine-sqlite ruby-delayed-job-active-record php-cli php-curl
-                   php-sqlite3 php-laravel-framework""".split(),
-               *(f"php-symfony-{name}" for name in """console doctrine-messenger framework-bundle
-                   http-client mailer messenger postmark-mailer twig-bundle yaml""".split())]}
 PROGRAMS = {
     "devise": ("bookworm", "ruby", "devise.rb"), "redmine": ("trixie", "ruby", "redmine.rb"),
-    "symfony": ("trixie", "php", "symfony.php"), "laravel": ("trixie", "php", "laravel.php")}
+    "symfony": ("trixie", "php", "symfony.php"), "laravel": ("trixie", "php", "laravel.php"),
+    "newest-symfony": ("sid", "php", "symfony.php"),
+    "newest-laravel": ("sid", "php", "laravel.php")}
 ANN, BOB, LEA, DEAD = (f"{name}@example.com" for name in ("ann", "bob", "lea", "dead"))
 OWN_LINK = "https://shop.example.com/unsubscribe"
 DATABASE = "production: {adapter: sqlite3, database: db.sqlite}"
@@ -56,16 +51,7 @@ ADDED_HEADERS = ("List-Unsubscribe", "List-Unsubscribe-Post", "CFBL-Address", "C
 @pytest.fixture(scope="module")
 def system(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Path]:
     """Returns the root directory of a Debian release, with its packages."""
-    folder = Path(os.environ.get("QUELL_TEST_SYSTEMS") or tmp_path_factory.mktemp("systems"))
-
-    @functools.cache
-    def install(release: str) -> Path:
-        if not (folder / release).exists():
-            run("debootstrap", "--variant=minbase", release, folder / release)
-        inside(folder / release, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install",
-               "-y", "--no-install-recommends", *PACKAGES[release])
-        return folder / release
-    return install
+    return functools.partial(debian, tmp_path_factory)
 
 
 @pytest.fixture(scope="module")
@@ -94,7 +80,7 @@ class Site(Sink):
         shutil.copytree(ROOT / "Tests/Live/applications", self.folder / "program")
         shutil.copytree(ROOT / "Clients" / {"ruby": "Ruby", "php": "PHP"}[self.interpreter],
                         self.folder / "quell")
-        getattr(self, f"install_{name}")()
+        getattr(self, f"install_{Path(self.program).stem}")()
 
     def settings(self, page: str, language: str) -> str:
         """The first such example of a guide, in this site's mode."""
@@ -153,10 +139,10 @@ class Site(Sink):
 
     def install_laravel(self) -> None:
         self.add_composer_package()
-        mailer, entry = ("quell", self.settings("php.md", "php")) if self.mode else ("smtp", "")
+        entry = self.settings("php.md", "php") if self.mode else ""
         write(self.folder, {
             "config/app.php": "<?php return ['name' => 'Shop', 'url' => 'https://example.com'];",
-            "config/mail.php": f"<?php return ['default' => '{mailer}', 'mailers' => [{entry}]];",
+            "config/mail.php": f"<?php return ['default' => 'smtp', {entry}];",
             "views/news.blade.php": "<x-mail::message>\nGrüße! [Unsubscribe]({{ $link }})\n"
                                     "</x-mail::message>",
             "bootstrap/cache/.keep": "", "db.sqlite": ""})
@@ -248,13 +234,18 @@ def test_the_queue_outlasts_an_outage(
         assert site.do("work") == "0" and sorted(site.recipients[3:]) == [ANN, BOB]
 
 
-def test_the_packages_on_debian_13(system: Callable[[str], Path], figure: Callable) -> None:
+@pytest.mark.parametrize(("release", "selection", "versions"), [
+    ("trixie", "rails or symfony or php_providers", "ruby ruby-actionmailer ruby-mail redmine"),
+    ("sid", "symfony or php_providers", "")], ids=["trixie", "sid"])
+def test_the_packages_with_newer_frameworks(system: Callable[[str], Path], figure: Callable,
+                                            release: str, selection: str, versions: str) -> None:
     """Repeats the packages' own tests and the shared table of cases with newer frameworks."""
-    root, tests = system("trixie"), ROOT / "Tests/Conformance/Clients"
+    root, tests = system(release), ROOT / "Tests/Conformance/Clients"
     variables = {**os.environ, "QUELL_TEST_MAILERS_ROOT": str(root), "QUELL_LIVE": ""}
-    printed = run(sys.executable, "-m", "pytest", "-q", "-m", "not slow", "-k", "rails or symfony",
-                  tests / "test_mailers.py", tests / "test_integration_cases.py", env=variables)
+    printed = run(sys.executable, "-m", "pytest", "-q", "-m", "not slow", "-k", selection,
+                  tests / "test_mailers.py", tests / "test_integration_cases.py",
+                  tests / "test_php_providers.py", env=variables)
     assert "skipped" not in printed
     figure(printed.splitlines()[-1] + "; " + inside(
-        root, "dpkg-query", "-W", "-f", "${Package} ${Version}; ", "ruby", "ruby-actionmailer",
-        "ruby-mail", "redmine", "php-cli", "php-symfony-mailer", "php-laravel-framework"))
+        root, "dpkg-query", "-W", "-f", "${Package} ${Version}; ", *versions.split(),
+        "php-cli", "php-symfony-mailer", "php-laravel-framework"))

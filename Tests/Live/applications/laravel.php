@@ -29,6 +29,9 @@ final class Newsletter extends Mailable
 }
 
 $app = new Foundation\Application(getcwd());
+if (method_exists($app, 'dontMergeFrameworkConfiguration')) { // Debian omits those files.
+    $app->dontMergeFrameworkConfiguration();
+}
 $app->singleton(Contracts\Console\Kernel::class, Foundation\Console\Kernel::class);
 $app->singleton(Contracts\Debug\ExceptionHandler::class, Foundation\Exceptions\Handler::class);
 $app->afterBootstrapping(Foundation\Bootstrap\LoadConfiguration::class, fn () => config([
@@ -66,6 +69,6 @@ if ($argv[1] === 'send') {
 } else {
     // Runs each waiting job once, whatever its pause, and prints the number of retries.
     $count = DB::table('jobs')->update(['available_at' => 0]);
-    Artisan::call("queue:work --tries=100 --backoff=60 --max-jobs=$count");
+    Artisan::call("queue:work --max-jobs=$count");
     echo DB::table('jobs')->count();
 }
