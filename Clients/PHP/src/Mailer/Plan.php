@@ -86,7 +86,7 @@ final class Plan
         }
     }
 
-    /** Whether the message has the placeholder, or its header or a rule names a marketing stream. */
+    /** Whether the mail has the placeholder, or its header or a rule names a marketing stream. */
     public function isKnownAsMarketing(): bool
     {
         if (!$this->message instanceof Message) {
