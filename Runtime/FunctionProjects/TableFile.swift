@@ -1,5 +1,6 @@
 // The section `tables` of function.yaml, and the tables that its files become.
 
+import CommandSupport
 import Foundation
 import FunctionHost
 import Lists
@@ -95,14 +96,19 @@ struct TableFile {
             hasValues: hasValues,
             after: others
         )
+        let warnings: [KeyedListFault]
         do throws(KeyedListFault) {
-            try list.read(bytes) { key, value, line throws(KeyedListFault) in
+            warnings = try list.read(bytes) { key, value, line throws(KeyedListFault) in
                 do throws(TableFault) { try builder.add(key: key, value: value, line: line) } catch
                 {
-                    throw KeyedListFault(line: line, error.description)
+                    let isInvalid: Bool = error == .invalidKey(keys)
+                    throw KeyedListFault(line: line, error.description, isSkippable: isInvalid)
                 }
             }
         } catch { throw ConfigError("\(path):\(error.line): \(error.text)") }
+        for warning in warnings {
+            Terminal.noteOnce("\(path):\(warning.line): warning: \(warning.text)")
+        }
         let table: LookupTable
         do throws(LoadError) { table = try builder.table() } catch {
             throw ConfigError("\(path): \(error.description)")

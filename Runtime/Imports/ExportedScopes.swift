@@ -64,6 +64,7 @@ extension ImportService {
                     + "rejected, they were stored for their whole stream or the import's"
             )
         }
+        guard !names.isFromRequest else { return }
         guard session.plan.copiesRows == true else {
             return session.warnOnce(
                 "`stream` has no effect, because the rows name their own streams; with "

@@ -148,6 +148,7 @@ extension ImportSession {
         json.field("reasons_left_out", reasonsLeftOut)
         json.field("refs_left_out", refsLeftOut)
         json.field("before_consent", beforeConsent)
+        json.field("unknown_scopes", unknownScopes)
         json.field("expiring", expiring)
         json.field("exceptions", restoredExceptions)
         json.field("stops_transactional", transactional)

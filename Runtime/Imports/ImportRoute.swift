@@ -147,6 +147,10 @@ package final class ImportService {
         if reason == .erasure { options.allowsErasure = true }
         let skipsResubscribed = try call.isSwitchedOn("skip_resubscribed")
         if skipsResubscribed { try worker.needMarks() }
+        options.skipsResubscribed = skipsResubscribed
+        options.isForEssentialStream = tenant.settings.essentialStreams.contains(
+            scope?.stream ?? .any
+        )
         let takesDomainRules = try call.isSwitchedOn("domain_rules")
         if takesDomainRules { try worker.needDomainRules(tenant) }
         guard !takesDomainRules || undo == nil else {
@@ -159,7 +163,7 @@ package final class ImportService {
             scope: scope,
             reason: reason,
             isOfTransactional: !tenant.isStopped(by: .imported, in: scope ?? .tenant),
-            isOfEssential: tenant.settings.essentialStreams.contains(scope?.stream ?? .any),
+            isOfEssential: options.isForEssentialStream,
             isInferred: try call.isSwitchedOn("inferred"),
             options: options,
             skipsResubscribed: skipsResubscribed,
@@ -301,6 +305,7 @@ package final class ImportService {
                 let own: Scope? = try? tenant.scope(named: names, in: session.batch.text)
                 scope = copyScope ?? own ?? guessedScope(of: row, session, tenant)
                 if scope == nil { return .refused(.unknownScope) }
+                if own == nil, !row.isAlternative { session.unknownScopes.add(line: row.line) }
             }
             if let record = scope.map({ session.resolve(reason, in: $0, tenant) }) {
                 (scope, reason) = (record.scope, record.reason)
@@ -333,7 +338,8 @@ package final class ImportService {
         }
         let millis = row.createdAtMillis ?? 0
         // What cannot be read shows no consent, so the row is suppressed.
-        let consent = (try? laterConsent(key, after: millis)) ?? .absent
+        let latest: UInt64 = max(millis, row.person?.latestMillis ?? 0)
+        let consent = (try? laterConsent(key, after: latest)) ?? .absent
         if consent == .whole, session.plan.skipsResubscribed {
             if !row.isAlternative { session.resubscribed.add(line: row.line) }
             return .skipped
@@ -594,7 +600,7 @@ extension Call {
         options.streamColumn = text(of: "stream_column")
         options.topicColumn = text(of: "topic_column")
         options.reason = text(of: "reason").flatMap { Reason(named: $0) }
-        options.isForAllMail = text(of: "stream") == "*"
+        options.stream = text(of: "stream")
         options.isExclusive = parameter("only") != nil
         guard !options.isExclusive || !options.takesAll && parameter("where") == nil else {
             throw Refused(.badRequest, "`only` cannot be combined with `all` or `where`.")

@@ -234,7 +234,17 @@ final class ExportJob: StateJob {
             if includes.addresses {
                 row.address = try worker.storedAddress(of: key.person, tenant) ?? []
             }
-            lines.appendExportRow(row)
+            // `since` stays when an opt-out is repeated, so an import compares consents with this.
+            let latest: UInt64? = mark?.suppressions.filter { $0.isLive(atSeconds: seconds) }
+                .map(\.time.wallMillis).filter { $0 > 0 }.max()
+            lines.appendJSON { json in
+                json.beginObject()
+                json.field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
+                json.members(ofRecord: row)
+                if let latest { json.field("latest", Timestamp.text(millis: latest)) }
+                json.endObject()
+            }
+            lines.append(0x0A)
         }
         last = newest
         if !lines.isEmpty, !worker.sendHTTP(exchange, lines.span) { isWaiting = true }

@@ -16,6 +16,21 @@ func trimmed(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Range<Int> {
     return start..<end
 }
 
+/// UTF-8 text without the white space and invisible characters at its ends.
+///
+/// Spreadsheets add no-break spaces, and concatenated files have byte order marks inside.
+func unpadded(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    guard text.contains(where: { $0 >= 0x80 }) else { return text }
+    var scalars: Substring.UnicodeScalarView = Substring(decoding: text, as: UTF8.self)
+        .unicodeScalars
+    func isPadding(_ scalar: Unicode.Scalar) -> Bool {
+        scalar.properties.isWhitespace || scalar == "\u{FEFF}" || scalar == "\u{200B}"
+    }
+    while scalars.first.map(isPadding) ?? false { scalars = scalars.dropFirst() }
+    while scalars.last.map(isPadding) ?? false { scalars = scalars.dropLast() }
+    return ArraySlice(Substring(scalars).utf8)
+}
+
 extension [UInt8] {
     /// Appends borrowed bytes.
     mutating func append(_ bytes: Span<UInt8>) {

@@ -1,7 +1,8 @@
 // Reads the file of a lookup table: a key in each row, and perhaps a value.
 //
 // Encodings, separators, quotes and address cells are read as in an import. Unlike an import, every
-// row counts whatever its other columns say, and the first bad row ends the reading.
+// row counts whatever its other columns say, and the first bad row ends the reading. Only a few
+// rows whose keys can match no address are skipped, because published lists have such rows.
 
 /// Why a table's file cannot be read; the text never repeats a key or a value.
 public struct KeyedListFault: Error, Equatable {
@@ -9,9 +10,12 @@ public struct KeyedListFault: Error, Equatable {
     public let line: Int
     /// What is wrong, and what to do.
     public let text: String
+    /// No valid address can match the row's key, so the table is complete without it.
+    let isSkippable: Bool
 
     /// Names a fault.
-    public init(line: Int, _ text: String) {
+    public init(line: Int, _ text: String, isSkippable: Bool = false) {
+        self.isSkippable = isSkippable
         self.line = line
         self.text = text
     }
@@ -41,6 +45,8 @@ public struct KeyedList {
         /// Nil if every cell is a key.
         var key: Int? = 0
         var value: Int?
+        /// Rows above `start` that look like keys.
+        var skippedEntries: ListTally = ListTally()
     }
 
     /// The most bytes of a file, and of its text after unpacking.
@@ -59,17 +65,21 @@ public struct KeyedList {
     }
 
     /// Calls `take` with the key, the value and the line of each row, all in UTF-8.
+    ///
+    /// - Returns: warnings about what the table lacks.
+    @discardableResult
     public func read(
         _ file: [UInt8],
         take: ([UInt8], [UInt8], Int) throws(KeyedListFault) -> Void
-    ) throws(KeyedListFault) {
+    ) throws(KeyedListFault) -> [KeyedListFault] {
         let text: [UInt8] = try KeyedList.text(of: file)
         let layout: Layout = try layout(of: text)
         var cutter: RowCutter = RowCutter(separator: layout.separator, line: layout.line)
         var at: Int = layout.start
+        var omissions: TableOmissions = TableOmissions(shape, titles: layout.skippedEntries)
         while true {
             switch cutter.next(text.span, from: &at, isLast: true) {
-            case .more: return
+            case .more: return try omissions.warnings()
             case .passed: continue
             case .tooLong(let line):
                 throw KeyedListFault(line: line, RowFault.lineTooLong.description)
@@ -92,8 +102,16 @@ public struct KeyedList {
                 func cell(_ index: Int) -> [UInt8] { index < cells.count ? cells[index] : [] }
                 let value: [UInt8] = layout.value.map(cell) ?? []
                 for key in layout.key.map({ [cell($0)] }) ?? cells.filter({ !$0.isEmpty }) {
-                    for reading in try readings(of: key, line: row.line) {
-                        try take(reading, value, row.line)
+                    omissions.keysCount += 1
+                    do throws(KeyedListFault) {
+                        for reading in try readings(of: key, line: row.line) {
+                            try take(reading, value, row.line)
+                        }
+                    } catch { try omissions.skip(key, error) }
+                }
+                if shape == .addresses, keyColumn == nil, layout.key != nil {
+                    for index in cells.indices where index != layout.key && index != layout.value {
+                        omissions.note(unread: cells[index], column: index, line: row.line)
                     }
                 }
             }
@@ -112,7 +130,7 @@ public struct KeyedList {
         guard !cell.isEmpty else { throw KeyedListFault(line: line, "the row has no key") }
         guard shape == .addresses else { return [cell] }
         guard let found = LogTable.addresses(in: cell) else {
-            throw KeyedListFault(line: line, RowFault.notAddress.description)
+            throw KeyedListFault(line: line, RowFault.notAddress.description, isSkippable: true)
         }
         guard found.allSatisfy({ ListAddress.domain(ofPattern: $0) == nil }) else {
             throw KeyedListFault(
@@ -173,16 +191,7 @@ public struct KeyedList {
             for byte in cell { WesternText.append(byte, to: &decoded) }
             cell = decoded
         }
-        guard cell.contains(where: { $0 >= 0x80 }) else { return cell }
-        // Spreadsheets add no-break spaces, and concatenated files have byte order marks inside.
-        var scalars: Substring.UnicodeScalarView = Substring(decoding: cell, as: UTF8.self)
-            .unicodeScalars
-        func isPadding(_ scalar: Unicode.Scalar) -> Bool {
-            scalar.properties.isWhitespace || scalar == "\u{FEFF}" || scalar == "\u{200B}"
-        }
-        while scalars.first.map(isPadding) ?? false { scalars = scalars.dropFirst() }
-        while scalars.last.map(isPadding) ?? false { scalars = scalars.dropLast() }
-        return Array(Substring(scalars).utf8)
+        return Array(unpadded(cell[...]))
     }
 
     // MARK: columns
@@ -229,7 +238,7 @@ public struct KeyedList {
         _ sample: [UInt8],
         _ isWhole: Bool
     ) throws(KeyedListFault) -> Layout? {
-        var best: (row: CSVTable.Row, names: [[UInt8]], separator: UInt8)?
+        var best: (row: CSVTable.Row, names: [[UInt8]], table: CSVTable)?
         func columns(_ name: String, _ names: [[UInt8]]) -> [Int] {
             let letters: String = LogTable.letters(of: Array(name.utf8))
             let exact: [Int] = names.indices.filter { names[$0] == Array(name.utf8) }
@@ -248,11 +257,11 @@ public struct KeyedList {
                     // Rows above the header are skipped, so none of them may be data.
                     if looksLikeKey(names[0]) { break } else { continue }
                 }
-                if names.count > best?.names.count ?? 0 { best = (row, names, table.separator) }
+                if names.count > best?.names.count ?? 0 { best = (row, names, table) }
                 break
             }
         }
-        guard let (row, names, separator) = best else { return nil }
+        guard let (row, names, table) = best else { return nil }
         for name in wanted where columns(name, names).count > 1 {
             throw KeyedListFault(line: row.line, "two columns are named `\(name)`; rename one")
         }
@@ -269,7 +278,7 @@ public struct KeyedList {
             throw KeyedListFault(line: row.line, "name the column of the keys with `column`")
         }
         return Layout(
-            separator: separator,
+            separator: table.separator,
             start: row.next,
             line: row.nextLine,
             // A text key may equal the name of its column.
@@ -277,7 +286,9 @@ public struct KeyedList {
                 ? 0..<0 : KeyedList.content(of: row, in: sample),
             width: names.count,
             key: keys[0],
-            value: value
+            value: value,
+            skippedEntries: shape == .lines
+                ? ListTally() : table.skippedEntries(throughLine: row.line, in: sample.span)
         )
     }
 
@@ -321,7 +332,8 @@ public struct KeyedList {
             line: found.line,
             header: header.map { KeyedList.content(of: $0, in: sample) } ?? 0..<0,
             width: found.columnsCount,
-            key: found.isEveryCell ? nil : found.address
+            key: found.isEveryCell ? nil : found.address,
+            skippedEntries: found.skippedEntries
         )
     }
 

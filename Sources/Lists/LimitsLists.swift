@@ -33,6 +33,10 @@ public enum ListLimits {
     static let callBytes = 1_048_576
     /// Bytes of a lookup table's file, which is read into memory: a million rows of 64 bytes.
     static let keyedListBytes: Int = 64 << 20
+    /// The share of a table's keys that may be invalid; more suggest a damaged or a wrong file.
+    static let invalidKeysPercent: Int = 1
+    /// Invalid keys whose lines a warning names.
+    static let namedKeysCount: Int = 20
     /// Levels of a JSON row: an object and, in members that are skipped, what others nest there.
     static let jsonDepth = 16
     /// Names of one JSON object; as many as the columns above, and a power of two.

@@ -54,6 +54,8 @@ public struct ExportedScope: Equatable, Sendable {
     public let topic: Range<Int>
     /// The list is an unedited export; otherwise the names may be those of another system.
     public let isCertain: Bool
+    /// The stream is the one that the caller named, and not one of the list.
+    public let isFromRequest: Bool
 }
 
 /// What a row of Quell's own export says about a person; texts are in `ListBatch.text`.
@@ -68,6 +70,8 @@ public struct ExportedPerson: Equatable, Sendable {
     public let isSuppressed: Bool
     /// What the export says of the key behind the digest; nil when it says nothing.
     public let key: Range<Int>?
+    /// When the opt-out was last written, in milliseconds since 1970; nil before release 0.6.0.
+    public let latestMillis: UInt64?
 }
 
 /// One row that was not read.
@@ -175,7 +179,8 @@ public struct ListBatch: Sendable {
                         stream: person.stream.map(copy),
                         topic: person.topic.map(copy),
                         isSuppressed: person.isSuppressed,
-                        key: person.key.map(copy)
+                        key: person.key.map(copy),
+                        latestMillis: person.latestMillis
                     )
                 },
                 ref: row.ref.map(copy),
@@ -184,7 +189,8 @@ public struct ListBatch: Sendable {
                     ExportedScope(
                         stream: copy($0.stream),
                         topic: copy($0.topic),
-                        isCertain: $0.isCertain
+                        isCertain: $0.isCertain,
+                        isFromRequest: $0.isFromRequest
                     )
                 },
                 attributes: row.attributes.map(copy)

@@ -73,8 +73,12 @@ public struct ListOptions: Sendable {
     public var topicColumn: String?
     /// The reason that the caller has named for rows without one.
     public var reason: Reason?
-    /// Rows that name no stream are stored for all mail.
-    public var isForAllMail: Bool = false
+    /// The stream that the caller has named for rows without one; `*` is all mail.
+    public var stream: String?
+    /// That stream is essential, so an unsubscribe must not pass for a block of it.
+    public var isForEssentialStream: Bool = false
+    /// Rows that are older than a consent will be skipped.
+    public var skipsResubscribed: Bool = false
     /// A reason such as `GDPR` erases the recipient's data; otherwise it is left out.
     public var allowsErasure: Bool = false
     /// A valid address means only that mailbox: `-carl@` is not also `carl@`.
@@ -93,6 +97,8 @@ public struct ListOptions: Sendable {
     public var dates: ListDates?
     /// Only looks at dates and states, for `ListParser.dates` and `question`: no row comes out.
     public var isSurvey = false
+
+    var isForAllMail: Bool { stream == "*" }
 
     /// Leaves to the reader what is not given.
     public init(

@@ -49,24 +49,41 @@ extension StateColumn {
 }
 
 extension StateColumn {
-    /// An option for each of some values, ready to be copied; `fallback` stands in if there is
-    /// none.
+    /// An option for each of some values, ready to be copied; nil if no options name just those.
     fileprivate func conditions(
         _ option: String,
         _ options: ListOptions,
-        fallback: String,
         for isMeant: (Value) -> Bool
-    ) -> String {
+    ) -> String? {
         let meant: [Value] = values.filter(isMeant)
         var texts: [String] = Set(meant.map { $0.label.lowercased() }).sorted()
         if meant.contains(where: { $0.bytes == nil }) {
-            let isRestEmpty: Bool = values.allSatisfy { isMeant($0) || $0.bytes == [] }
-            texts = isRestEmpty ? ["*"] : []
+            guard values.allSatisfy({ isMeant($0) || $0.state.form == .empty }) else { return nil }
+            texts = meant.contains { $0.state.form == .empty } ? ["*", ""] : ["*"]
         }
+        if texts.isEmpty { return nil }
+        return texts.map { condition(option, options, $0) }.joined(separator: " ")
+    }
+
+    fileprivate func condition(_ option: String, _ options: ListOptions, _ value: String) -> String
+    {
         let isUsable: Bool = !name.contains("=") && name != Self.hiddenName && name.first != "-"
-        let column: String = isUsable ? name : "\(field + 1)"
-        return (texts.isEmpty ? [fallback] : texts)
-            .map { options.spelled(option, "\(column)=\($0)") }.joined(separator: " ")
+        return options.spelled(option, "\(isUsable ? name : String(field + 1))=\(value)")
+    }
+
+    /// Whether a value of an ambiguous column probably means opt-out.
+    fileprivate func isLikelyOptOut(_ value: Value) -> Bool {
+        let state: CellState = value.state
+        if value.isOptOutSign || state.verdict == .stop { return true }
+        if state.form == .date { return state.verdict != .nothing }
+        if state.form == .empty { return role.kind == .allowsIfYes && findings.hasAllow }
+        // `double_opt_in` asks for a consent, and `excluded_from_sends` for its opposite.
+        if state.form == .answer, role.kind == .related {
+            let isYes: Bool = StatusCell.answer(value.label.utf8.span) == true
+            return role.kindIfAnswers == .related ? !isYes : isYes && role.mention != nil
+        }
+        return (findings.hasAllow || findings.hasAllowWord) && state.verdict != .allow
+            && state.form != .allowWord
     }
 }
 
@@ -80,6 +97,16 @@ extension ListStates {
     func question(isWhole: Bool) -> RowFault? {
         if isWhole, let missing = columns.first(where: { !$0.isPresent }) {
             return options.noSuchColumn(missing.name, among: [])
+        }
+        if let column = invertedColumn {
+            let others: String? = column.conditions("where", options) {
+                $0.bytes != nil && $0.state.verdict != .allow
+            }
+            return .needsChoice(
+                "--only names the rows to deny, but its value in `\(column.name)` is a "
+                    + "subscription, so the recipients who left would get the mail. To mail the "
+                    + "subscribers, \(others.map { "replace it with \($0)" } ?? "leave it out")"
+            )
         }
         if options.isStrict, let doubt = scopeNotes.doubt { return .needsChoice(doubt) }
         guard isAmbiguous else { return nil }
@@ -99,33 +126,70 @@ extension ListStates {
                 + (isPartlyKnown ? " (not recognized: \(unknown.joined(separator: ", ")))" : "")
         }
         let among: String = isWhole ? "" : "among the first \(rows(rowsCount)), "
-        let condition: String = open.map { column in
-            column.conditions("where", options, fallback: "VALUE") { value in
-                value.isOptOutSign || value.state.form == .date && value.state.verdict != .nothing
-            }
-        }.joined(separator: " ")
+        let lead: String =
+            likelyChoice.map { "For the most likely reading, \($0). Otherwise pass" } ?? "Pass"
+        let condition: String = open.map { $0.condition("where", options, "VALUE") }
+            .joined(separator: " ")
         let all: String =
             options.isAudience ? "none of these values is an opt-out" : "every row is an opt-out"
         return .needsChoice(
             "cannot tell which rows are opt-outs: \(among)\(parts.joined(separator: "; ")). "
-                + "Pass \(condition) for each value that means opt-out (* for any value, nothing "
-                + "for an empty cell), or \(options.spelled("all")) if \(all). "
+                + "\(lead) \(condition) for each value that means opt-out (* for any value, "
+                + "nothing for an empty cell), or \(options.spelled("all")) if \(all). "
                 + "To select the rows by other values alone, pass "
                 + options.spelled("only", "COLUMN=VALUE")
         )
+    }
+
+    /// How to select the most likely reading of a refused list; nil if the values suggest none.
+    private var likelyChoice: String? {
+        let open: [Int] = active.filter(needsChoice(column:))
+        let states: [Int] = open.filter { !isLikelyUnrelated(column: $0) }
+        // Only `only` and `all` confirm that a column does not count.
+        let addsToReading: Bool =
+            states.count == open.count && (!options.isStrict || possibleBlockColumn == nil)
+        let option: String = addsToReading ? "where" : "only"
+        let withoutStrict: String = "leave out \(options.spelled("strict"))"
+        let instead: String = isChosen && !addsToReading ? " in place of your conditions" : ""
+        var flags: [String] = []
+        for at in states {
+            let column: StateColumn = columns[at]
+            guard let some = column.conditions(option, options, for: column.isLikelyOptOut) else {
+                return nil
+            }
+            flags.append(some)
+        }
+        if states.isEmpty, !options.isAudience, silentCount > 0 {
+            let hasSkipped: Bool = decisions.contains { !$0.isSuppressed }
+            return hasSkipped ? withoutStrict : "pass \(options.spelled("all"))"
+        }
+        for at in active where !addsToReading && !states.contains(at) {
+            let column: StateColumn = columns[at]
+            func stops(_ value: StateColumn.Value) -> Bool {
+                value.isMatch || value.suppressedCount > 0 && value.state.verdict == .stop
+            }
+            guard column.values.contains(where: stops) else { continue }
+            // `state=disabled` stops only the rows that show no subscription.
+            guard column.role.kind != .region || !column.findings.hasUnknown,
+                let some = column.conditions(option, options, for: stops)
+            else { return states.isEmpty ? withoutStrict : nil }
+            flags.append(some)
+        }
+        if flags.isEmpty, options.isAudience { flags = [options.spelled("all")] }
+        return flags.isEmpty ? withoutStrict : "pass \(flags.joined(separator: " "))\(instead)"
     }
 
     /// Names both readings of a column such as `active`, each with its option.
     fileprivate var blockListDoubt: String? {
         guard let at = possibleBlockColumn else { return nil }
         let column: StateColumn = columns[at]
-        let blocked: String = column.conditions("only", options, fallback: "true") {
-            $0.state.verdict == .allow
-        }
+        let blocked: String =
+            column.conditions("only", options, for: { $0.state.verdict == .allow })
+            ?? column.condition("only", options, "true")
         let inactive: String = column.role.isBareActive ? "false" : "inactive"
-        let left: String = column.conditions("where", options, fallback: inactive) {
-            $0.state.verdict == .stop
-        }
+        let left: String =
+            column.conditions("where", options, for: { $0.state.verdict == .stop })
+            ?? column.condition("where", options, inactive)
         return "`\(column.name)` has two readings. In a list of contacts, which Quell assumes by "
             + "default, the inactive rows are the opt-outs: pass \(left) to confirm that. In a "
             + "block list, the active rows are the opt-outs: pass \(blocked)"
@@ -158,6 +222,7 @@ extension ListStates {
         guard !isFullyChosen, rowsCount > 0 else { return nil }
         let isPlain: Bool = silentCount > 0 && !options.isAudience
         let open: [StateColumn] = columns.enumerated().filter { at, column in
+            if column.role.isAttribute { return false }
             if isChosen {
                 let hasUnknown: Bool =
                     column.role.kind != .region && column.findings.differs
@@ -267,6 +332,23 @@ extension PeopleReader {
             signUpDates,
             "the date is not used, because in a list of contacts it may be the sign-up date. If it "
                 + "is the date of the opt-out, name the column `unsubscribed_at`"
+        )
+        warn(skippedEntries, CSVTable.skippedEntryWarning)
+        warn(
+            widened,
+            "stored for all streams, and not for the row's own stream and topic. To keep those, "
+                + "pass \(states.options.spelled("stream-column", "NAME"))"
+        )
+        warn(
+            inferredBlocks,
+            "a word such as `do not contact` stops only marketing mail. To stop transactional mail "
+                + "too, including password resets, pass "
+                + states.options.spelled("reason", "manual")
+        )
+        warn(
+            withoutLatest,
+            "the export has only the time of the first opt-out, so an opt-out that was repeated "
+                + "after a consent is skipped too. Export NDJSON from release 0.6.0 or later"
         )
         let asRules: String =
             "`*@example.com` blocks its whole domain, unless the row's reason is other than "

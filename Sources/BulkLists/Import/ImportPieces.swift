@@ -65,6 +65,7 @@ struct ImportPieces: ~Copyable {
         var named: Set<String> = []
         while !named.contains(stream), let piece = readFromList() {
             ahead.append(piece)
+            if piece.usesRequestedStream { return ([], false) }
             named.formUnion(piece.namedStreams)
             if named.isEmpty, piece.peopleCount > 0 { return ([], piece.hasHashedScopes) }
         }

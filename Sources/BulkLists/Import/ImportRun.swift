@@ -8,6 +8,8 @@ package struct ImportRun {
     private var options: ImportOptions
     private let doors: Endpoints
     private let place: ImportPlace?
+    /// `--stream` names an essential stream.
+    private let isEssential: Bool
     let meter: Meter
     private(set) var journal: ImportJournal
     /// What earlier runs had done.
@@ -15,6 +17,8 @@ package struct ImportRun {
     /// What this one has done.
     private var now = ImportProgress()
     private var hasSent: Bool = false
+    /// Rows of this run that name an unknown stream or topic.
+    private var unknownScopes: LeftOut = LeftOut()
     private var streamOption: StreamOption = StreamOption()
     /// What was read from which column.
     private(set) var summary = ""
@@ -33,9 +37,9 @@ package struct ImportRun {
         self.options = options
         self.doors = doors
         var client: QuellClient?
-        let (place, id, warnings) = try doors.insist(&client, while: { true }) {
+        let (place, id, warnings, isEssential) = try doors.insist(&client, while: { true }) {
             open throws(ClientError) in
-            try open.importPlace(
+            try open.importTarget(
                 stream: options.stream,
                 topic: options.topic,
                 reason: options.reason
@@ -43,6 +47,7 @@ package struct ImportRun {
         }
         for warning in warnings { note("quell: warning: \(warning)") }
         self.place = place
+        self.isEssential = isEssential
         if options.skipResubscribed {
             let isAble = try doors.insist(&client, while: { true }) { open throws(ClientError) in
                 try open.skipsResubscribed()
@@ -134,12 +139,14 @@ package struct ImportRun {
     /// state since then counts them as new.
     /// - Returns: false when it did, and the list must be sent from its first row.
     mutating func send() throws -> Bool {
+        var choices: RowChoices = options.choices
+        choices.isForEssentialStream = isEssential && options.stream == choices.stream
         let reader = try ListReader(
             path: options.file,
             column: options.column,
             ref: options.refColumn,
             format: options.format,
-            choices: options.choices
+            choices: choices
         )
         let skipsResubscribed = options.skipResubscribed
         let (stream, topic, reason) = (options.stream, options.topic, options.reason)
@@ -247,6 +254,7 @@ package struct ImportRun {
             note("\(options.file):\(row.line): \(row.why)")
         }
         unanswered.removeFirst()
+        unknownScopes.add(answer.unknownScopes)
         now.add(piece, answer)
         journal.write(total)
         meter.show(rows: total.rows, since: earlier.rows, bytes: piece.readBytes)
@@ -263,6 +271,13 @@ package struct ImportRun {
         if options.undo == nil {
             total.noteLeftOut(file: options.file, reason: options.reason ?? "import")
             decisions.warn(file: options.file)
+            if unknownScopes.count > 0 {
+                let rows: String = Terminal.count(unknownScopes.count, "row")
+                note(
+                    "\(options.file):\(unknownScopes.line): \(rows) stored for a whole stream, or "
+                        + "in --stream: this tenant does not have the row's stream or topic"
+                )
+            }
             streamOption.report(written: total.streams ?? [])
         }
         guard !options.json else {

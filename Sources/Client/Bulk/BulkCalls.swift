@@ -20,6 +20,8 @@ public struct ImportAnswer: Sendable {
     public internal(set) var beforeConsent = LeftOut()
     /// Rows that were skipped for that reason; `skipped` counts them too.
     public internal(set) var resubscribed = LeftOut()
+    /// Rows that name an unknown stream or topic, and are stored for a whole stream instead.
+    package internal(set) var unknownScopes: LeftOut = LeftOut()
     /// Rows whose suppression expires.
     public internal(set) var expiring = LeftOut()
     /// Rows that stop transactional mail.
@@ -52,6 +54,18 @@ extension QuellClient {
         topic: String = "*",
         reason: String? = nil
     ) throws(ClientError) -> (place: ImportPlace?, id: String?, warnings: [String]) {
+        let found = try importTarget(stream: stream, topic: topic, reason: reason)
+        return (found.place, found.id, found.warnings)
+    }
+
+    /// The same, and whether the stream is essential.
+    package func importTarget(
+        stream: String?,
+        topic: String,
+        reason: String?
+    ) throws(ClientError) -> (
+        place: ImportPlace?, id: String?, warnings: [String], isEssential: Bool
+    ) {
         var body = PieceBody.addresses()
         body.bytes = Array("address\n".utf8)
         var scope: [(StaticString, String)] = [("identify", "1")]
@@ -60,10 +74,10 @@ extension QuellClient {
         let json = try ask(request(body, scope))
         guard let cluster = json["cluster"]?.string, let tenant = json["tenant"]?.string,
             let pepper = json["pepper"]?.string
-        else { return (nil, nil, []) }
+        else { return (nil, nil, [], false) }
         return (
             ImportPlace(cluster: cluster, tenant: tenant, pepper: pepper), json["id"]?.string,
-            json["warnings"]?.array?.compactMap(\.string) ?? []
+            json["warnings"]?.array?.compactMap(\.string) ?? [], json["essential"]?.bool == true
         )
     }
 
@@ -161,6 +175,7 @@ extension QuellClient {
         answer.streams = Set(json["streams"]?.array?.compactMap(\.string) ?? [])
         answer.beforeConsent = body.tally(json["before_consent"])
         answer.exceptions = body.tally(json["exceptions"])
+        answer.unknownScopes = body.tally(json["unknown_scopes"])
         answer.expiring = body.tally(json["expiring"])
         answer.transactional = body.tally(json["stops_transactional"])
         answer.resubscribed = body.tally(json["resubscribed"])

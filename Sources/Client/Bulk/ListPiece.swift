@@ -145,6 +145,8 @@ public struct ListPiece: Sendable {
     package private(set) var namedStreams: Set<String> = []
     /// The rows name streams, but the list is no unedited export.
     package private(set) var hasUncertainScopes: Bool = false
+    /// Some rows that name a scope take their stream from the caller.
+    package private(set) var usesRequestedStream: Bool = false
     /// Whether a row of an export by recipient hash names its stream.
     package private(set) var hasHashedScopes: Bool = false
     /// Bytes of the list read up to here.
@@ -219,7 +221,11 @@ extension ListPiece {
         }
         if let scope = row.scope {
             hasUncertainScopes = !scope.isCertain
-            namedStreams.insert(String(decoding: scope.stream.map { text[$0] }, as: UTF8.self))
+            if scope.isFromRequest {
+                usesRequestedStream = true
+            } else {
+                namedStreams.insert(String(decoding: scope.stream.map { text[$0] }, as: UTF8.self))
+            }
         }
         if let person = row.person {
             if person.stream != nil { hasHashedScopes = true }
@@ -304,6 +310,9 @@ extension PieceBody {
         }
         if !row.address.isEmpty { written.address = copy(row.address) }
         bytes.appendExportRow(written)
+        guard let latest = person.latestMillis else { return }
+        bytes.removeLast("}\n".utf8.count)
+        bytes.append(contentsOf: ",\"latest\":\"\(Timestamp.text(millis: latest))\"}\n".utf8)
     }
 }
 

@@ -23,6 +23,12 @@ public struct RowChoices: Sendable {
     public var reason: String?
     /// The list is imported for the stream `*`.
     public var isForAllMail: Bool = false
+    /// The stream of rows that name none.
+    package var stream: String?
+    /// That stream is essential.
+    package var isForEssentialStream: Bool = false
+    /// Rows that are older than a consent will be skipped.
+    package var skipsResubscribed: Bool = false
     /// A reason such as `GDPR` erases the recipient's data.
     public var allowsErasure: Bool
     /// A row `*@example.com` is a rule for the domain, not an address.

@@ -28,6 +28,8 @@ struct CSVLayout: Sendable {
     /// Where the first row of people begins.
     private(set) var start = 0
     private(set) var line = 1
+    /// Rows above it that look like an address or a domain.
+    private(set) var skippedEntries: ListTally = ListTally()
 
     /// The columns of each row's own stream and topic.
     private(set) var scopes: ScopeColumns = ScopeColumns()
@@ -58,6 +60,7 @@ struct CSVLayout: Sendable {
             start = table.rows[header].next
             line = table.rows[header].nextLine
             reading.headerLine = table.rows[header].line
+            skippedEntries = table.skippedEntries(throughLine: table.rows[header].line, in: sample)
         } else {
             start = table.rows[first].start
             line = table.rows[first].line
@@ -116,6 +119,7 @@ struct CSVLayout: Sendable {
             if hasHints, role.kind == .unfamiliar { role.kind = .hint }
             let name = names?.texts[at] ?? ""
             let shown = name.isEmpty ? "column \(at + 1)" : name
+            role.isAttribute = attributes.contains(at)
             states.add(shown, field: at, role: role, wanted: wanted[at])
         }
     }

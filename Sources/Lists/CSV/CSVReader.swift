@@ -31,10 +31,13 @@ struct CSVReader: Sendable {
         hasNoOtherRoles = layout.isAddressOnly
         cutter = RowCutter(separator: layout.separator, line: layout.line)
         cells.hasScope = layout.scopes.isFound
+        cells.hasOnlyTopic = Array(layout.scopes.roles.values) == [.topic]
+        cells.hasSince = layout.scopes.hasSince
         cells.isAddressExport = layout.scopes.isExport
         cells.isUneditedExport = layout.scopes.isUnedited
         cells.statesExpiry = cells.isAddressExport && layout.roles.contains(.until)
         self.people.states.scopeNotes = layout.scopes.notes
+        self.people.skippedEntries = layout.skippedEntries
         cells.hasOptOutDate = layout.hasOptOutDate || cells.isAddressExport
         try layout.addColumns(to: &self.people.states)
         isEveryCell = layout.isEveryCell && self.people.states.columns.isEmpty

@@ -129,6 +129,30 @@ struct CSVTable {
         return nil
     }
 
+    /// The rows up to a header that are skipped although they look like an address or a domain.
+    func skippedEntries(throughLine header: Int, in sample: Span<UInt8>) -> ListTally {
+        var skipped: ListTally = ListTally()
+        for row in rows where row.line <= header {
+            var hasEntry: Bool = false
+            for field in row.fields where meaning(sample, field) == nil {
+                let cell: String = name(sample, field)
+                // Among several names, `contact.city` is a path.
+                let mayBeDomain: Bool = row.line < header || row.fields.count == 1
+                let labels: [Substring] = cell.split(separator: ".")
+                let hasDomain: Bool = labels.count > 1 && labels.last?.first?.isLetter == true
+                if hasDomain, mayBeDomain || cell.contains("@"), !cell.contains(" ") {
+                    hasEntry = true
+                }
+            }
+            if hasEntry { skipped.add(line: row.line) }
+        }
+        return skipped
+    }
+
+    /// The warning about those rows.
+    static let skippedEntryWarning: String =
+        "skipped as a title or header, although it looks like an address or a domain"
+
     /// What a field means as the name of a column.
     func meaning(_ sample: Span<UInt8>, _ field: Int) -> ColumnMeaning? {
         if kinds[field] == .blank || kinds[field] == .address { return nil }

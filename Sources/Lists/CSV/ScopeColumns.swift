@@ -76,6 +76,8 @@ struct ScopeColumns: Sendable {
     private(set) var isExport: Bool = false
     /// The header still has the export's first six names, and the caller has named no column.
     private(set) var isUnedited: Bool = false
+    /// The header has `since`, which a log of another system lacks.
+    private(set) var hasSince: Bool = false
     private(set) var notes: ScopeNotes = ScopeNotes()
 
     var isFound: Bool { !roles.isEmpty }
@@ -90,7 +92,6 @@ struct ScopeColumns: Sendable {
         roles known: [CellRole?],
         _ options: ListOptions
     ) throws(RowFault) {
-        if options.streamColumn == ListOptions.noColumn { return }
         func find(_ option: String?, _ role: CellRole) throws(RowFault) -> Int? {
             guard let option else { return known.firstIndex(of: role) }
             if option == ListOptions.noColumn { return nil }
@@ -105,6 +106,15 @@ struct ScopeColumns: Sendable {
             names?.texts.contains { CSVLayout.isSame($0, name) } == true
         }
         var stream: Int? = try find(options.streamColumn, .stream)
+        if stream == nil, options.namesTopics, options.stream != nil {
+            guard let topic = try find(options.topicColumn, .topic) else { return }
+            guard !options.isForAllMail else {
+                throw options.incompleteScope(title(topic), isTopic: true)
+            }
+            roles[topic] = .topic
+            return
+        }
+        if options.streamColumn == ListOptions.noColumn { return }
         var topic: Int? = try find(options.topicColumn, .topic)
         let named: [Int] = [stream, topic].compactMap { $0 }
         let reasons: [Int] = known.indices.filter {
@@ -156,7 +166,8 @@ struct ScopeColumns: Sendable {
                     + options.spelled("\(role)-column", ListOptions.noColumn)
             )
         }
-        isExport = reason != nil || isNamed("since")
+        hasSince = isNamed("since")
+        isExport = reason != nil || hasSince
         isUnedited =
             options.streamColumn == nil && options.topicColumn == nil
             && ["email", "stream", "topic", "reason", "since", "until"].allSatisfy(isNamed)
@@ -181,6 +192,9 @@ extension ListOptions {
     /// In place of a column's name: the list has no such column.
     static let noColumn: String = "none"
 
+    /// The caller has named a column of topics.
+    var namesTopics: Bool { topicColumn != nil && topicColumn != Self.noColumn }
+
     /// The doubt about columns called `stream` or `topic` that are not read; nil if there is none.
     ///
     /// A column that a condition names has been dealt with by the caller.
@@ -200,9 +214,12 @@ extension ListOptions {
         let ignore: String =
             "\(spelled("stream-column", Self.noColumn)) to give all rows the same stream and topic"
         if isTopic {
+            var keep: String = spelled("topic-column", name)
+            if stream == nil || isForAllMail { keep = "\(spelled("stream", "NAME")) \(keep)" }
             return .needsChoice(
-                "column `\(name)` has topics, but no column has their streams. Pass "
-                    + "\(spelled("stream-column", "NAME")) if one does, or \(ignore)"
+                "column `\(name)` has topics, but no column has their streams. Pass \(keep) to "
+                    + "keep the topics in one stream, \(spelled("stream-column", "NAME")) if a "
+                    + "column has the streams, or \(ignore)"
             )
         }
         return .needsChoice(

@@ -161,6 +161,11 @@ struct JSONRow: Sendable {
         {
             picks[.ref] = Pick(text: "@" + domain, rank: 0)
         }
+        if picks[.digest] != nil,
+            let latest = members.first(where: { $0.name == "latest" })?.value.string
+        {
+            picks[.latest] = Pick(text: latest, rank: 0)
+        }
         // An exception that has ended is skipped like a removed suppression.
         if picks[.overriddenReason] != nil,
             members.first(where: { $0.name == "active" })?.value.bool != true
@@ -182,7 +187,9 @@ struct JSONRow: Sendable {
     private mutating func pickScope(_ members: [JSONMember], _ states: inout ListStates) {
         guard picks[.address] != nil, picks[.key] == nil else { return }
         let options: ListOptions = states.options
-        let isIgnored: Bool = options.isAudience || options.streamColumn == ListOptions.noColumn
+        let ignoresStreams: Bool = options.streamColumn == ListOptions.noColumn
+        let mayLackStream: Bool = options.namesTopics && options.stream != nil
+        let isIgnored: Bool = options.isAudience || ignoresStreams && !mayLackStream
         guard hasScopes != false else {
             // The first row decides for the whole list, so the caller must hear of a later scope.
             if !isIgnored, states.scopeNotes.doubt == nil,
@@ -195,7 +202,7 @@ struct JSONRow: Sendable {
         func member(_ option: String?, _ name: String) -> JSONMember? {
             members.first { $0.name.lowercased() == (option ?? name).lowercased() }
         }
-        let stream: JSONMember? = member(options.streamColumn, "stream")
+        let stream: JSONMember? = ignoresStreams ? nil : member(options.streamColumn, "stream")
         let topic: JSONMember? = member(options.topicColumn, "topic")
         if hasScopes == nil {
             let named: [JSONMember] = [stream, topic].compactMap { $0 }
@@ -210,7 +217,14 @@ struct JSONRow: Sendable {
                 if !isIgnored { states.scopeNotes.doubt = options.unreadScopes(named.map(\.name)) }
                 return
             }
+            cells.hasSince = member(nil, "since") != nil
+            if options.namesTopics, topic == nil, let name = options.topicColumn {
+                states.scopeNotes.warnings.append(
+                    "the first row has no member `\(name)`; such rows stop their whole stream"
+                )
+            }
         }
+        cells.hasOnlyTopic = mayLackStream && stream == nil
         let streamText: String = stream?.value.string ?? ""
         let topicText: String = topic?.value.string ?? ""
         cells.set(.stream, streamText.utf8.span)

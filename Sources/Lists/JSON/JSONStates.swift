@@ -88,7 +88,9 @@ struct JSONStates: Sendable {
         guard columns.count < ListLimits.judgedNames else {
             return chosen ?? overflow(name, &states)
         }
-        let column: Int? = chosen ?? states.add(path, role: Self.role(name, place))
+        var role: StateRole = Self.role(name, place)
+        role.isAttribute = states.options.attributeColumns.contains { CSVLayout.isSame($0, path) }
+        let column: Int? = chosen ?? states.add(path, role: role)
         columns[path] = .some(column)
         return column
     }

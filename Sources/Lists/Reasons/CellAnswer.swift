@@ -15,7 +15,7 @@ enum MailAnswer {
         var text: [UInt8] = []
         for at in 0..<min(cell.count, CellLimits.answerBytes) { text.append(cell[at]) }
         guard text.contains(where: { $0 == 0x34 || $0 == 0x35 }) else { return nil }
-        let words: [ArraySlice<UInt8>] = text.split { $0 <= 0x20 || "-:;,()[]#".utf8.contains($0) }
+        let words: [ArraySlice<UInt8>] = Self.words(of: text)
         // A reply code with a status, or a status by itself, is no part of a sentence.
         var code: ArraySlice<UInt8>? = zip(words, words.dropFirst())
             .first { isCode($0.0) && status($0.1) != nil }?.0
@@ -35,6 +35,18 @@ enum MailAnswer {
         let found: BounceClass = classify(cell)
         if found == .hard { return .hardBounce }
         return found == .soft || code?.first == 0x34 ? .softBounce : .imported
+    }
+
+    /// Whether only a number makes a text look like an answer: `450 mails are too many`.
+    static func mayBeNote(_ cell: Span<UInt8>) -> Bool {
+        guard reason(cell) == .imported, classify(cell) == .unknown else { return false }
+        let words: [ArraySlice<UInt8>] = Self.words(of: Array(cell.string.lowercased().utf8))
+        return words.count > 1
+            && !words.contains { status($0) != nil || $0.elementsEqual("smtp".utf8) }
+    }
+
+    private static func words(of text: [UInt8]) -> [ArraySlice<UInt8>] {
+        text.split { $0 <= 0x20 || "-:;,()[]#".utf8.contains($0) }
     }
 
     /// The reason for a text beside a status such as 5.1.1 in another column.

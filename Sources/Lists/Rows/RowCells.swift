@@ -15,6 +15,8 @@ enum CellRole: Int, Sendable {
     case address, reason, createdAt, until, digest, stream, topic, key, ref
     /// Of an exported exception: the stream and the reason of the suppression that it overrides.
     case overriddenStream, overriddenReason
+    /// Of an export by recipient hash: when the opt-out was last written.
+    case latest
     /// Further addresses of the same person; a row may have several such cells.
     case otherAddress
 
@@ -56,6 +58,10 @@ struct RowCells: Sendable {
     var hasOptOutDate: Bool = false
     /// The row names its own stream and topic.
     var hasScope: Bool = false
+    /// It names only its topic, which belongs to the caller's stream.
+    var hasOnlyTopic: Bool = false
+    /// The list with such rows has a column `since`, as an export does.
+    var hasSince: Bool = false
     /// The row is one of `quell export --addresses`, perhaps with some columns deleted or renamed.
     var isAddressExport: Bool = false
     /// That export still has its own header.
@@ -130,9 +136,11 @@ struct RowCells: Sendable {
             let decoded = Self.decoded(western: bytes)
             place = append(decoded.span, hasQuotes: hasQuotes)
         }
-        guard place.count <= ListLimits.attributeBytes,
-            !text[place].contains(where: { $0 < 0x20 || $0 == 0x7F })
+        let value: [UInt8] = Array(unpadded(text[place]))
+        guard value.count <= ListLimits.attributeBytes,
+            !value.contains(where: { $0 < 0x20 || $0 == 0x7F })
         else { throw .badAttribute }
+        text.replaceSubrange(place, with: value)
         endAttribute(from: place.lowerBound, with: AttributeCells.end)
     }
 
@@ -186,6 +194,10 @@ struct PeopleReader: Sendable {
     private(set) var erasuresLeftOut = ListTally()
     private(set) var signUpDates = ListTally()
     private(set) var wildcards = ListTally()
+    private(set) var widened: ListTally = ListTally()
+    private(set) var inferredBlocks: ListTally = ListTally()
+    private(set) var withoutLatest: ListTally = ListTally()
+    var skippedEntries: ListTally = ListTally()
     /// The caller has named a column of references; those of Quell's own exports are always read.
     private let readsRefs: Bool
     /// The list is of people to write to.
@@ -248,7 +260,17 @@ struct PeopleReader: Sendable {
         guard state.isOptOut || isAudience else { return batch.skipped.add(line: line) }
         var reason = exception ?? reason(cells, line, &batch, otherwise: state.reason)
         if person == nil, !cells.isAddressExport { reason = states.lasting(reason) }
-        if reason == .manual, person == nil, isInferredBlock(cells) { reason = .unsubscribe }
+        if reason == .manual, person == nil, isInferredBlock(cells) {
+            reason = .unsubscribe
+            inferredBlocks.add(line: line)
+        }
+        if reason == nil, isJudged, states.options.reason ?? .imported == .imported {
+            if states.options.isForEssentialStream, states.isStopped(inColumnOf: .unsubscribe) {
+                reason = .unsubscribe
+            } else if states.options.isForAllMail, states.isStopped(inColumnOf: .manual) {
+                inferredBlocks.add(line: line)
+            }
+        }
         var date = cells[.createdAt]
         if person == nil, !isAudience, reason == .erasure, !states.options.allowsErasure {
             // In Quell's own export the row stopped all mail, as a legal block does.
@@ -264,6 +286,11 @@ struct PeopleReader: Sendable {
         }
         let createdAt = time(createdAt, text.extracting(date), line, &batch)
         var until = time(until, text.extracting(cells[.until]), line, &batch)
+        if states.options.skipsResubscribed, createdAt != nil, exception == nil,
+            person.map({ $0.latestMillis == nil }) ?? cells.hasSince
+        {
+            withoutLatest.add(line: line)
+        }
         var ref: Range<Int>?
         if readsRefs || person != nil || cells.isAddressExport, !cells[.ref].isEmpty {
             ref = batch.append(text.extracting(cells.refWithoutEscape))
@@ -275,9 +302,7 @@ struct PeopleReader: Sendable {
             if until == nil, !cells.statesExpiry, let life = reason?.defaultLifeSeconds {
                 until = states.options.nowMillis.map { $0 + life * 1_000 }
             }
-            let stream: Range<Int> = batch.append(text.extracting(cells[.stream]))
-            let topic: Range<Int> = batch.append(text.extracting(cells[.topic]))
-            scope = ExportedScope(stream: stream, topic: topic, isCertain: cells.isUneditedExport)
+            scope = self.scope(of: cells, reason, line, &batch)
         }
         var attributes: Range<Int>?
         if let place = cells.attributes { attributes = batch.append(text.extracting(place)) }
@@ -304,11 +329,65 @@ struct PeopleReader: Sendable {
         for one in found { append(batch.append(one.bytes.span), isAlternative: one.isAlternative) }
     }
 
+    /// The stream and topic of a row that names them, unless the caller's stream outranks a guess.
+    private mutating func scope(
+        of cells: RowCells,
+        _ reason: Reason?,
+        _ line: Int,
+        _ batch: inout ListBatch
+    ) -> ExportedScope {
+        let text: Span<UInt8> = cells.text.span
+        // In a log, the columns name the message that was clicked. A block keeps its scope.
+        let isWidened: Bool =
+            states.options.isForAllMail && !cells.hasSince && states.options.streamColumn == nil
+            && states.options.topicColumn == nil
+            && [Reason.unsubscribe, .complaint, .hardBounce, .softBounce].contains { $0 == reason }
+        if isWidened, !cells.text[cells[.stream]].elementsEqual("*".utf8) {
+            widened.add(line: line)
+        }
+        let isFromRequest: Bool = isWidened || cells.hasOnlyTopic
+        let stream: Range<Int>
+        if isFromRequest {
+            let requested: String = states.options.stream ?? ""
+            stream = batch.append(requested.utf8.span)
+        } else {
+            stream = batch.append(text.extracting(cells[.stream]))
+        }
+        return ExportedScope(
+            stream: stream,
+            topic: isWidened ? stream : batch.append(text.extracting(cells[.topic])),
+            isCertain: cells.isUneditedExport,
+            isFromRequest: isFromRequest
+        )
+    }
+
+    /// Whether the caller's reason outranks the number in a cell.
+    ///
+    /// In a list of bounces, the cell is a reply, and one that proves nothing.
+    private func isNote(_ cell: Span<UInt8>) -> Bool {
+        guard let named = states.options.reason, named != .hardBounce, named != .softBounce
+        else { return false }
+        return MailAnswer.mayBeNote(cell)
+    }
+
+    /// Whether the state cells give the reason `import` only through such notes.
+    private func hasOnlyNotes(_ cells: RowCells) -> Bool {
+        let text: Span<UInt8> = cells.text.span
+        var hasNote: Bool = false
+        for state in cells.states {
+            let cell: Span<UInt8> = text.extracting(state.place)
+            guard ReasonCell.read(cell) == .reason(.imported) else { continue }
+            guard isNote(cell) else { return false }
+            hasNote = true
+        }
+        return hasNote
+    }
+
     /// Whether only a synonym of `manual` would block all mail, including password resets.
     private func isInferredBlock(_ cells: RowCells) -> Bool {
         let text: Span<UInt8> = cells.text.span
         let isForAllMail: Bool =
-            cells.hasScope
+            cells.hasScope && !cells.hasOnlyTopic
             ? cells.text[cells[.stream]].elementsEqual("*".utf8) : states.options.isForAllMail
         guard isForAllMail, states.options.reason != .manual else { return false }
         for place in [cells[.reason]] + cells.states.map(\.place)
@@ -370,6 +449,10 @@ struct PeopleReader: Sendable {
         _ batch: inout ListBatch,
         otherwise: Reason?
     ) -> Reason? {
+        var otherwise: Reason? = otherwise
+        if otherwise == .imported, states.options.reason != nil, hasOnlyNotes(cells) {
+            otherwise = nil
+        }
         let place = cells[.reason]
         if !place.isEmpty {
             // Most rows say what the row before them said.
@@ -377,6 +460,7 @@ struct PeopleReader: Sendable {
                 lastReason.removeAll(keepingCapacity: true)
                 lastReason.append(cells.text.span.extracting(place))
                 lastReading = ReasonCell.read(lastReason.span)
+                if isNote(cells.text.span.extracting(place)) { lastReading = .unreadable }
             }
             let text: Span<UInt8> = cells.text.span
             let cell: Span<UInt8> = text.extracting(place)
@@ -443,7 +527,8 @@ struct PeopleReader: Sendable {
             stream: name(.stream),
             topic: name(.topic),
             isSuppressed: isSuppressed,
-            key: name(.key)
+            key: name(.key),
+            latestMillis: Timestamp.parse(cells.text.span.extracting(cells[.latest]))
         )
     }
 }

@@ -11,7 +11,35 @@ extension ListStates {
 
     /// Whether the caller must say which values of a column are opt-outs.
     func needsChoice(column: Int) -> Bool {
-        !isChosen && isAmbiguous(column: column) || refusesDoubts && isDoubtful(column: column)
+        // An attribute's unknown values are for the rules. Its empty cells may still be opt-outs.
+        if columns[column].role.isAttribute {
+            let seen: StateColumn.Findings = columns[column].findings
+            let isUnread: Bool = columns[column].role.kind == .unfamiliar && seen.hasStopWord
+            let isBox: Bool = columns[column].role.kind == .allowsIfYes && seen.hasAllow
+            guard isUnread || isBox && hasEmptyCell(column) else { return false }
+        }
+        return !isChosen && isAmbiguous(column: column)
+            || refusesDoubts && isDoubtful(column: column)
+    }
+
+    /// A column in which `only` names a subscription, so that all who left would get the mail.
+    var invertedColumn: StateColumn? {
+        guard options.isAudience, options.isExclusive else { return nil }
+        return columns.first { column in
+            !column.role.isBareActive
+                && column.wanted.contains { value in
+                    let state: CellState = CellState(value.utf8.span, column.role.kind)
+                    return state.verdict == .allow && state.isFirm
+                }
+        }
+    }
+
+    /// Whether nothing in a doubtful column's name or values suggests a subscription state.
+    func isLikelyUnrelated(column: Int) -> Bool {
+        let role: StateRole = columns[column].role
+        let seen: StateColumn.Findings = columns[column].findings
+        return role.kind != .related && !role.isClear && !seen.hasStopWord && !seen.hasAllowWord
+            && (isChosen || !isAmbiguous(column: column))
     }
 
     /// A later row can remove a doubt, so none counts before the first rows are complete.
@@ -105,6 +133,11 @@ extension ListStates {
     private func hasBlank(_ column: Int) -> Bool {
         columns[column].findings.cellsCount < rowsCount
             || columns[column].values.contains(where: \.state.isBlank)
+    }
+
+    private func hasEmptyCell(_ column: Int) -> Bool {
+        columns[column].findings.cellsCount < rowsCount
+            || columns[column].values.contains { $0.state.form == .empty }
     }
 
     /// A JSON row that lacks the member differs from one that has it.

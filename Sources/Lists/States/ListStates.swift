@@ -69,6 +69,7 @@ struct ListStates: Sendable {
 
     /// Whether further rows could make the list ambiguous, or show a column that is missing so far.
     var needsSurvey: Bool {
+        if invertedColumn != nil { return true }
         if options.isStrict, !isFullyChosen, hasPeople,
             active.contains(where: { columns[$0].role.kind != .stopReason })
         {
@@ -95,6 +96,8 @@ struct ListStates: Sendable {
         var column: StateColumn = StateColumn(name: name, field: field, role: role)
         column.wanted = wanted.map { $0.lowercased() }
         column.isPresent = isPresent
+        if options.isAudience, role.isActivity || role.isAttribute { column.role.optOutSign = nil }
+        if options.stream != nil { column.role.reasonOfStop = role.reason(ofStopIn: name) }
         if role.kind == .ignored || role.kind == .unfamiliar {
             if !wanted.isEmpty {
                 column.role.kind = role.kindIfAnswers ?? .related
@@ -240,6 +243,15 @@ struct ListStates: Sendable {
         }
     }
 
+    /// Whether the row that was judged last is stopped by a column whose name gives this reason.
+    func isStopped(inColumnOf reason: Reason) -> Bool {
+        cells.contains { cell in
+            let column: StateColumn = columns[cell.column]
+            return column.role.reasonOfStop == reason
+                && (stops(cell) || column.values[cell.value].isMatch)
+        }
+    }
+
     /// The mail server's status of the row that was judged last, if a column has one.
     var replyStatus: String? {
         cells.first { $0.state.form == .reply && columns[$0.column].role.kind == .status }
@@ -329,6 +341,7 @@ struct ListStates: Sendable {
         }
         for cell in cells where cell.state.verdict == .unknown {
             let role: StateRole = columns[cell.column].role
+            if role.isAttribute { continue }
             columns[cell.column].findings.hasUnknown = true
             // A sales stage in `Status` does not outweigh `HasOptedOutOfEmail=false`.
             if role.kind == .region || !role.isClear && allow?.state.isFirm == true { continue }

@@ -61,6 +61,12 @@ struct StateRole: Equatable, Sendable {
     var optOutSign: OptOutSign?
     /// `active` or `enabled`: a contact who gets mail or, in a block list, a block in effect.
     var isBareActive: Bool = false
+    /// The sign only denies an activity, as in `no_email_opens`.
+    var isActivity: Bool = false
+    /// The caller passes the column to the rules, which know its other values.
+    var isAttribute: Bool = false
+    /// What `reason(ofStopIn:)` returns for the column; set by `ListStates`.
+    var reasonOfStop: Reason?
     /// The name leaves no doubt that the column is about a subscription or a consent.
     var isClear: Bool = false
     /// What an unfamiliar column is if it holds `true` and `false`: `marketing_on` may be a date.
@@ -103,6 +109,7 @@ struct StateRole: Equatable, Sendable {
             (role.kind, role.mention) = (.related, .event)
         }
         if role.kind != .ignored { role.optOutSign = words.optOutSign(in: name) }
+        role.isActivity = role.optOutSign == .yes && role.mention == nil && words.isActivity(name)
         return role
     }
 
@@ -119,6 +126,18 @@ struct StateRole: Equatable, Sendable {
             own.optOutSign = own.optOutSign ?? .yes
         }
         return own
+    }
+
+    /// What a stop in a column of this name is: `unsubscribe`, `manual`, or nil if it is unclear.
+    func reason(ofStopIn name: String) -> Reason? {
+        if kind == .allowsIfYes { return isBareActive ? nil : .unsubscribe }
+        if let named = ReasonCell.word(name.utf8.span) { return named }
+        let letters: String = CellWord.letters(name.utf8.span)
+        let stems: [String] = [
+            "unsub", "optout", "optedout", "abmeld", "abgemeld", "desabonn", "desinscri", "baja",
+            "disiscri",
+        ]
+        return stems.contains { letters.contains($0) } ? .unsubscribe : nil
     }
 
     /// Whether a name is about another channel, billing or tracking.
@@ -233,6 +252,16 @@ private struct NameWords {
     private func has(_ kinds: Word...) -> Bool { words.contains { kinds.contains($0) } }
 
     var isAside: Bool { has(.aside) && !has(.mail) }
+
+    /// Whether the name that has these words describes what happened, and gives no instruction.
+    func isActivity(_ name: String) -> Bool {
+        let (letters, ends) = Self.parts(name)
+        guard !has(.stop, .no, .fault), !letters.starts(with: "do".utf8) else { return false }
+        let activities: [String] = ["opens", "opened", "clicks", "clicked", "activity", "yet"]
+        return zip([0] + ends, ends).contains { start, end in
+            activities.contains(String(decoding: letters[start..<end], as: UTF8.self))
+        }
+    }
 
     /// Which values suggest an opt-out in the column whose name has these words.
     func optOutSign(in name: String) -> StateRole.OptOutSign? {

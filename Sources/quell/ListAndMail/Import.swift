@@ -130,7 +130,8 @@ struct Import: ParsableCommand {
         choices.streamColumn = streamColumn
         choices.topicColumn = topicColumn
         choices.reason = reason
-        choices.isForAllMail = stream == "*"
+        choices.stream = stream
+        choices.skipsResubscribed = skipResubscribed
         return choices
     }
 

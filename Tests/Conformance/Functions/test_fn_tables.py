@@ -172,3 +172,23 @@ def test_the_manuals_rule_in_swift(site, tmp_path):
     for node in (site.node, *site.caches):
         decides(node, expected)
     fn(site, "rm", "tiers")
+
+
+def test_a_published_list_deploys_unedited(cluster, api, tmp_path):
+    """The example covers subdomains, and reports what its tables leave out."""
+    folder = example(tmp_path, "block-list")
+    domains = ["example.com", "xn--ls8h.example", *(f"burner{n}.example" for n in range(98))]
+    (folder / "lists" / "domains.txt").write_text("\n".join(domains))
+    (folder / "lists" / "addresses.csv").write_text(
+        "@corp.example\nEmail,Personal email\ncy@example.net,cy@home.example\n")
+    done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
+    assert done.returncode == 0, done
+    for warning in ("domains.txt:2: warning: skipped 1 of 100 keys", "column 2 are not in",
+                    "addresses.csv:1: warning: skipped as a title"):
+        assert done.stderr.count(warning) == 1, done
+    decides(api.node, {"a@burner7.example": "deny", "a@mx.r9.burner7.example": "deny",
+                       "a@afterburner7.example": "allow", "cy@example.net": "deny"})
+    for rows in (domains[:-1], ["*.example.org", *domains[2:] * 2],
+                 [".example.org", *domains[2:] * 2]):
+        (folder / "lists" / "domains.txt").write_text("\n".join(rows))
+        assert "the key is not a domain" in run("test", folder, code=78)

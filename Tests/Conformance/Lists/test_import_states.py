@@ -11,89 +11,10 @@ import pytest
 
 from api import Api, problem
 from cluster import address, eventually, quell
+from sample_lists import AMBIGUOUS, CLEAR, People
 
 NEWS = ("--stream", "marketing", "--topic", "news")
 PLACE = "/v1/import?stream=marketing&topic=news"
-
-# `STAYS` and `LEFT` stand for a new address each.
-CLEAR = {
-    "ghost": "email,subscribed_to_emails,created_at\nSTAYS,true,2025-06-01\nLEFT,false,2025-06-02",
-    "substack": "email,active_subscription,email_disabled\n"
-                "STAYS,true,false\nSTAYS,false,false\nLEFT,false,true",
-    "braze": '{"email":"STAYS","email_subscribe":"opted_in","push_subscribe":"unsubscribed"}\n'
-             '{"email":"LEFT","email_subscribe":"unsubscribed","push_subscribe":"opted_in"}',
-    "salesforce": "Email,Status,HasOptedOutOfEmail,DoNotCall\n"
-                  "STAYS,Open - Not Contacted,false,true\nLEFT,Working - Contacted,true,false",
-    "klaviyo": "Email,Email Marketing Consent,Email Suppressions\nSTAYS,SUBSCRIBED,[]\n"
-               'LEFT,SUBSCRIBED,"[""SPAM_COMPLAINT""]"\nLEFT,SUBSCRIBED,"[""A"",""B""]"',
-    "marketo": "Email Address,Unsubscribed,Marketing Suspended,Email Invalid\n"
-               "STAYS,false,false,false\nLEFT,false,true,false\nLEFT,false,false,true",
-    "kit": "email_address,status\nSTAYS,active\nLEFT,cancelled",
-    "mailjet": "Email,IsExcludedFromCampaigns,IsOptInPending,IsSpamComplaining\n"
-               "STAYS,false,false,false\nLEFT,true,false,false\nLEFT,false,false,true",
-    "an account": "email,state,accepts_marketing\nSTAYS,disabled,yes\nLEFT,disabled,no",
-    "commas without quotes": "name,email,status\nDoe, Ann,STAYS,active\nDoe, Bo,LEFT,cleaned",
-    "words run together": "emailaddress1;donotbulkemail\nSTAYS;0\nLEFT;1",
-    "known only by its values": "email,Mitglied\nSTAYS,subscribed\nLEFT,unsubscribed",
-    "a switch": "email,marketing_on,subscribed_on\nSTAYS,true,2024-05-01\nLEFT,false,2024-05-01",
-    "a time zone": "email,status,Unsubscribe Date (UTC)\nSTAYS,active,\nLEFT,active,2024-05-01",
-    "a confirmation beside a state": "email,status,double_opt_in\n"
-                                     "STAYS,active,true\nSTAYS,active,false\nLEFT,cleaned,true",
-    "a complaint in any column": "email,source,subscribed\nSTAYS,Form,yes\nLEFT,Spam Complaint,yes",
-    "acoustic": "Email,Opted Out,Opt In Details\nSTAYS,F,Web form\nLEFT,T,Web form",
-    "counts and details of opt-outs": (
-        "email,subscribed,bounce_count,No. of emails sent,login_blocked,opt_out_channel\n"
-        "STAYS,yes,1,1,yes,sms\nSTAYS,yes,0,7,no,\nLEFT,no,0,2,no,email"),
-    "nested": '{"email":"STAYS","consent":{"email":true,"sms":false}}\n'
-              '{"email":"LEFT","consent":{"email":false,"sms":true}}',
-}
-
-# The list, a value that the refusal shows, and the condition that settles it.
-AMBIGUOUS = {
-    "a compound": (
-        "email,unsubscribed_group_ids\nSTAYS,\nLEFT,4711", "`4711` in 1 row", "2=*"),
-    "a compound beside a state": (
-        "email,subscribed,lastCampaignBounced\nSTAYS,yes,no\nLEFT,yes,yes", "`no` in 1", "3=yes"),
-    "codes": ("email,consent_code\nSTAYS,A\nSTAYS,A\nLEFT,B", "`A` in 2 rows", "consent_code=b"),
-    "numbered status": ("email,status\nSTAYS,1\nLEFT,3", "`3` in 1 row", "status=3"),
-    "a third state": ("email,status\nSTAYS,subscribed\nLEFT,gone", "`gone` in 1 row", "2=gone"),
-    "an exclusion": ("email,excluded_from_sends\nSTAYS,0\nLEFT,1", "`1` in 1 row", "2=1"),
-    "a box that is ticked or empty": (
-        "email,newsletter\nSTAYS,yes\nLEFT,", "`(empty)` in 1 row", "newsletter="),
-    "an opt-out date of some mail": (
-        "email,weekly_digest_unsubscribed_at\nSTAYS,\nLEFT,2024-05-01",
-        "`(a date)` in 1 row", "2=*"),
-    "the last opt-out": (
-        "email,last_unsubscribed_at\nSTAYS,\nLEFT,2024-05-01", "`(a date)` in 1 row", "2=*"),
-    "a confirmation": (
-        "email,email_opt_in_confirmed\nSTAYS,true\nLEFT,false", "`false` in 1 row", "2=false"),
-    "double opt-in": ("email,double_opt_in\nSTAYS,1\nLEFT,0", "`0` in 1 row", "2=0"),
-    "deliverability": (
-        "email,EMAIL_DELIVERABILITY_STATUS_\nSTAYS,D\nLEFT,U", "`U` in 1 row", "2=U"),
-    "a known value beside the chosen one": (
-        "email,unsubscribed\nSTAYS,false\nLEFT,true\nLEFT,maybe", "`maybe` in 1 row", "2=maybe"),
-    "json": ('{"email":"STAYS","subscription":{"state":7}}\n'
-             '{"email":"LEFT","subscription":{"state":9}}', "`9` in 1 row", "subscription.state=9"),
-}
-
-
-class People:
-    """A list with new addresses in it, as text and as a file."""
-
-    def __init__(self, template, folder):
-        self.stays, self.left, self.text = [], [], template + "\n"
-        for word, people in (("STAYS", self.stays), ("LEFT", self.left)):
-            while word in self.text:
-                people.append(address())
-                self.text = self.text.replace(word, people[-1], 1)
-        self.file = folder / "list"
-        self.file.write_text(self.text)
-
-    def denied(self, api):
-        """The people of the list whom the node denies."""
-        everyone = self.stays + self.left
-        return [who for who, result in zip(everyone, api.check_many(everyone))
-                if result["decision"] == "deny"]
 
 
 def run(api, *words, **named):

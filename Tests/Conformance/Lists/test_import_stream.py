@@ -182,7 +182,8 @@ def test_a_mistyped_name_blocks_no_transactional_mail(one, row, stream):
     text = f"email,stream,topic,reason\n{mistyped},{row}\n{other},marketing,news,unsubscribe\n"
     run(one, "import", "-", "--stream", stream, code=65, stdin=text)
     assert scopes(one, [mistyped]) == [[]]
-    assert ("marketing", "news", "unsubscribe") in scopes(one, [other])[0]
+    kept = ("*", "*") if stream == "*" else ("marketing", "news")
+    assert (*kept, "unsubscribe") in scopes(one, [other])[0]
 
 
 @pytest.mark.parametrize("text", [

@@ -1,4 +1,4 @@
-// Denies marketing mail to the addresses and domains in the folder `lists`.
+// Denies marketing mail to the addresses and domains in the folder `lists`, and to subdomains.
 
 import type { Message, Verdict } from "quell";
 
@@ -8,7 +8,10 @@ const domains = new LookupTable("domains");
 export default {
   check({ address }: Message): Verdict {
     if (addresses.has(address)) return { deny: "blocked_address" };
-    if (domains.has(address)) return { deny: "blocked_domain" };
+    for (let rest = address.domain, dot; (dot = rest.indexOf(".")) >= 0; ) {
+      if (domains.has(rest)) return { deny: "blocked_domain" };
+      rest = rest.slice(dot + 1);
+    }
     return "allow";
   },
 };

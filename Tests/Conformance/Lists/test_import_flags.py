@@ -1,0 +1,172 @@
+"""In a list, a flag outranks a guess, and a guess that remains is reported."""
+
+import json
+import re
+import shlex
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from api import Api, problem
+from cluster import Cluster, address, eventually, quell
+from sample_lists import AMBIGUOUS, FLAGGED, People, as_flags, records
+from subscriber import run
+
+NEWS = ("--stream", "marketing", "--topic", "news")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _essential_stream(cluster: Cluster) -> None:
+    run(cluster, "stream", "add", "login", "--class", "transactional", "--essential")
+
+
+def first_flags(refusal: str) -> list[str]:
+    """The first run of flags with values in a message, as a shell reads them."""
+    found = re.search(r"(?:--[a-z-]+ '[^']*' ?)+|--all", refusal)
+    assert found and "VALUE" not in found.group(), refusal
+    return shlex.split(found.group())
+
+
+def denied_by_list(cluster: Cluster, people: People, *flags: str) -> list[str]:
+    done = quell("check", "--file", people.file, *NEWS, *flags, "--cluster", cluster.file)
+    assert done.returncode in (0, 1), done
+    return [line.split("\t")[1] for line in done.stdout.splitlines() if line.endswith("\tlist")]
+
+
+@pytest.mark.parametrize("name", FLAGGED)
+def test_what_is_stored(cluster: Cluster, api: Api, name: str) -> None:
+    template, query, expected = FLAGGED[name]
+    by_command, by_http = address(), address()
+    run(cluster, "import", "-", *as_flags(query), stdin=template.replace("LEFT", by_command))
+    api.ok("POST", f"/v1/import?{query}", template.replace("LEFT", by_http), media_type="text/csv")
+    assert records(api, by_command) == records(api, by_http) == [expected]
+
+
+@pytest.mark.parametrize("template, query, warning", [
+    (*FLAGGED["a log"][:2], "stored for all streams"),
+    ("email,reason\nLEFT,do not contact", "stream=*", "stops only marketing mail"),
+    ("email,do_not_contact\nLEFT,true", "stream=*", "stops only marketing mail"),
+    ("@corp.example\n@firm.example\nLEFT", "stream=marketing", "2 rows, starting at line 1: skip"),
+    ("corp.example\nemail\nLEFT", "stream=marketing", "looks like an address or a domain"),
+    ("email,list\nLEFT,absent", "stream=marketing&topic_column=list", "not have")])
+def test_a_warning(cluster: Cluster, api: Api, template: str, query: str, warning: str) -> None:
+    text = template.replace("LEFT", address())
+    printed = run(cluster, "import", "-", *as_flags(query), stdin=text).stderr
+    answer = api.ok("POST", f"/v1/import?{query}", text, media_type="text/csv")
+    for said in (printed, " ".join(answer["warnings"])):
+        assert warning in said and "no effect" not in said
+
+
+def test_a_title_needs_no_warning(cluster: Cluster) -> None:
+    text = f"Report of 01.03.2026 for example.com\nemail,first.name\n{address()},Ada\n"
+    assert "title" not in run(cluster, "import", "-", *NEWS, stdin=text).stderr
+
+
+def test_topics_need_one_stream(cluster: Cluster, api: Api) -> None:
+    who = address()
+    text = f"email,id,list\n{who},41,news\n"
+    run(cluster, "import", "-", "--stream", "*", "--topic-column", "list", code=64, stdin=text)
+    problem(api.send("POST", "/v1/import?stream=*&topic_column=list", text, None, "text/csv"), 400)
+    text = f"email,topic,reason,since\n{who},news,unsubscribe,2026-03-01T09:00:00.000Z\n"
+    refusal = run(cluster, "import", "-", "--stream", "marketing", code=64, stdin=text).stderr
+    run(cluster, "import", "-", "--stream", "marketing", *first_flags(refusal), stdin=text)
+    assert records(api, who) == [("marketing", "news", "unsubscribe")]
+
+
+STRICT = {
+    "shopify": "Email,Accepts Email Marketing,Tax Exempt\n"
+               "STAYS,yes,no\nLEFT,no,no\nSTAYS,yes,yes",
+    "ghost": "email,subscribed_to_emails,complimentary_plan\n"
+             "STAYS,true,false\nLEFT,false,false\nSTAYS,true,true",
+    "two columns that count": "email,status,unsubscribed_at,vip\n"
+                              "STAYS,subscribed,,no\nLEFT,cleaned,,no\n"
+                              "LEFT,subscribed,2026-03-01,no\nSTAYS,subscribed,,yes",
+    "an unknown state too": "email,status,vip\nSTAYS,subscribed,no\nLEFT,gone,no\n"
+                            "LEFT,unsubscribed,no\nSTAYS,subscribed,yes",
+    "a plain list": "email,vip\nLEFT,yes\nLEFT,no",
+    **{name: AMBIGUOUS[name][0] for name in (
+        "a third state", "a box that is ticked or empty", "double opt-in", "the last opt-out",
+        "a compound beside a state", "a known value beside the chosen one")},
+}
+
+
+@pytest.mark.parametrize("name", STRICT)
+def test_the_first_flag_of_a_refusal_works(
+        cluster: Cluster, api: Api, tmp_path: Path, name: str) -> None:
+    people = People(STRICT[name], tmp_path)
+    refusal = run(cluster, "import", people.file, *NEWS, "--strict", code=64).stderr
+    run(cluster, "import", people.file, *NEWS, "--strict", *first_flags(refusal))
+    assert people.denied(api) == people.left
+
+
+@pytest.mark.parametrize("template, condition", [
+    ("email,status\nSTAYS,subscribed\nLEFT,unsubscribed\nLEFT,pending", "status=Subscribed"),
+    ("email,status\nLEFT,unsubscribed", "status=subscribed"),
+    ("email,accepts_marketing\nSTAYS,yes\nLEFT,no", "2=yes"),
+    ('{"email":"STAYS","opted_out":false}\n{"email":"LEFT","opted_out":true}', "opted_out=false")])
+def test_only_does_not_mail_those_who_left(
+        cluster: Cluster, tmp_path: Path, template: str, condition: str) -> None:
+    people = People(template, tmp_path)
+    for source in (people.file, "-"):
+        done = run(cluster, "check", "--file", source, *NEWS, "--only", condition, code=64,
+                   stdin=people.text)
+        assert done.stdout == ""
+    assert denied_by_list(cluster, people, "--strict", *first_flags(done.stderr)) == people.left
+    assert quell("import", people.file, "--dry-run", "--only", condition).returncode != 64
+
+
+def test_only_still_selects_active_rows(cluster: Cluster, tmp_path: Path) -> None:
+    people = People("email,active\nLEFT,true\nSTAYS,false", tmp_path)
+    assert denied_by_list(cluster, people, "--only", "active=true") == people.left
+
+
+@pytest.mark.parametrize("template", [
+    "email,opt_in\nSTAYS,single\nSTAYS,double\nSTAYS,yes\nLEFT,no",
+    '{"email":"STAYS","opt_in":"single"}\n{"email":"LEFT","opt_in":"unsubscribed"}'])
+def test_an_attribute_raises_no_doubt(cluster: Cluster, tmp_path: Path, template: str) -> None:
+    people = People(template, tmp_path)
+    flags = ("--strict", "--attribute-column", "opt_in")
+    assert denied_by_list(cluster, people, *flags) == people.left
+
+
+@pytest.mark.parametrize("column, code", [
+    ("no_email_opens", 0), ("not_emailed_yet", 0), ("do_not_email_yet", 64),
+    ("no_marketing_copenhagen", 64)])
+def test_an_activity_is_no_opt_out(cluster: Cluster, column: str, code: int) -> None:
+    text = f"email,{column}\n{address()},true\n{address()},false\n"
+    done = run(cluster, "check", "--file", "-", *NEWS, code=code, stdin=text)
+    assert f"`{column}`" in done.stderr
+    run(cluster, "check", "--file", "-", *NEWS, "--strict", code=64, stdin=text)
+
+
+def test_an_opt_out_that_was_repeated_after_a_consent(fresh: Callable[..., Cluster]) -> None:
+    """The recipient signs up at the new cluster, and then clicks an old link again."""
+    old, new = fresh(name="old"), fresh(name="new")
+    run(old, "addresses", "on")
+    before, after = Api(old.node), Api(new.node)
+    again, stays = address(), address()
+    exporter = Api(old.node, old.add_key("export", "addresses"))
+
+    def export() -> str:
+        answer = exporter.send("GET", "/v1/export?include=addresses")
+        assert answer.status == 200, answer.text
+        return answer.text
+
+    for who in (again, stays):
+        before.suppress(who)
+    first = export()
+    run(new, "import", "-", stdin=first)
+    for who in (again, stays):
+        assert after.consent(who, after.ids(who)).status == 200
+    before.suppress(again)
+    second = eventually(lambda: (rows := export()) != first and rows, "the later opt-out")
+    rows = [json.loads(line) for line in second.splitlines()]
+    assert [row["since"] for row in rows] == [
+        json.loads(line)["since"] for line in first.splitlines()]
+    older = "".join(json.dumps(row | {"latest": None}) + "\n" for row in rows)
+    warned = run(new, "import", "-", "--skip-resubscribed", stdin=older)
+    assert "only the time of the first opt-out" in warned.stderr
+    done = run(new, "import", "-", "--skip-resubscribed", stdin=second)
+    assert "warning" not in done.stderr
+    assert [after.decision(who) for who in (again, stays)] == ["deny", "allow"]
