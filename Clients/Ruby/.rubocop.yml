@@ -8,3 +8,5 @@ Metrics:
   Enabled: false
 Style/StringLiterals:
   EnforcedStyle: double_quotes
+Gemspec/RequiredRubyVersion:
+  Include: ["**/Ruby/*.gemspec"] # The gemspec in Clients inherits the version from that one.
