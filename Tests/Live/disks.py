@@ -1,9 +1,13 @@
-"""A file system whose power a test can cut."""
+"""File systems that a test can fill, or whose power it can cut."""
 
+import errno
 import fcntl
+import itertools
 import os
+import shutil
 import struct
 import subprocess
+from pathlib import Path
 
 from cluster import eventually
 
@@ -49,3 +53,74 @@ class Disk:
             fcntl.ioctl(directory, EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH)
         finally:
             os.close(directory)
+
+
+class SmallDisk:
+    """A file system at a node's data directory, which a test can fill or make read-only."""
+
+    FAULTS = ("full", "no inodes", "read-only")
+
+    def __init__(self, path: Path, kind: str = "tmpfs") -> None:
+        self.path, self.kind = path, kind
+        self.filler = path / "filler"
+
+    def mount(self) -> str:
+        """Mounts it, empty; returns the reason why that failed, or nothing."""
+        self.path.mkdir(parents=True, exist_ok=True)
+        if self.kind == "tmpfs":
+            return run("mount", "-t", "tmpfs", "-o", "size=64m,nr_inodes=128,mode=700", "none",
+                       self.path)
+        if not shutil.which(f"mkfs.{self.kind}"):
+            return f"mkfs.{self.kind} is not installed"
+        image = self.path.with_suffix(".img")
+        with open(image, "wb") as file:
+            file.truncate(128 << 20)
+        return run(f"mkfs.{self.kind}", "-q", image) or run("mount", "-o", "loop", image, self.path)
+
+    def unmount(self) -> None:
+        """Unmounts it, even if a node still uses it."""
+        run("umount", "--lazy", self.path)
+        self.path.with_suffix(".img").unlink(missing_ok=True)
+
+    def begin(self, fault: str) -> None:
+        """Starts one of `FAULTS`. A file system with open files cannot become read-only."""
+        if fault == "read-only":
+            assert run("mount", "-o", "remount,ro", self.path) == ""
+            return
+        self.filler.mkdir(exist_ok=True)
+        try:
+            if fault == "full":
+                with open(self.filler / "bytes", "ab", buffering=0) as file:
+                    while True:
+                        file.write(bytes(1 << 16))
+            for number in itertools.count():
+                (self.filler / str(number)).touch()
+        except OSError as error:
+            if error.errno != errno.ENOSPC:
+                raise
+
+    def ease(self, fault: str) -> None:
+        """Frees one more page, or one more inode."""
+        if fault == "full":
+            file = self.filler / "bytes"
+            os.truncate(file, file.stat().st_size - os.sysconf("SC_PAGESIZE"))
+        else:
+            next(self.filler.iterdir()).unlink()
+
+    def end(self, fault: str) -> None:
+        """Ends the fault."""
+        if fault == "read-only":
+            assert run("mount", "-o", "remount,rw", self.path) == ""
+        else:
+            shutil.rmtree(self.filler)
+
+    def abort(self) -> None:
+        """Makes an ext4 refuse every write, as the kernel does after an error."""
+        assert run("mount", "-o", "remount,abort", self.path) == ""
+
+    def remount(self) -> None:
+        """Mounts an aborted ext4 again, which replays its journal."""
+        eventually(lambda: not run("umount", self.path), "umount")
+        self.path.rmdir()  # unmounts the copies in other namespaces, as in `Disk.unplug`
+        self.path.mkdir()
+        assert run("mount", "-o", "loop", self.path.with_suffix(".img"), self.path) == ""
