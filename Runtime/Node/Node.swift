@@ -311,8 +311,9 @@ public enum Node {
         let node = NodeLoop(parts, keeper: keeper, view: view, functions: functions)
         report(parts)
         LastFailure(in: parts.config.dataDirectory).clear()
-        node.signals = try Signals(on: parts.loop, [.terminate, .interrupt]) { [unowned node] _ in
-            node.end(.signal)
+        let handled: [Signal] = [.terminate, .interrupt, .user1]
+        node.signals = try Signals(on: parts.loop, handled) { [unowned node] received in
+            if received == .user1 { node.leaveBalancer() } else { node.end(.signal) }
         }
         let desk = MailCoordinator(
             log: parts.log,
@@ -350,6 +351,7 @@ public enum Node {
                 "marks.count": "\(opened.marksCount)",
             ]
         )
+        if Version.isQuick { log.notice(Version.quickNote) }
         if parts.config.isAdminOpen, let host = parts.config.adminHost {
             log.warning(
                 "the admin port is open to other hosts: use TLS, or set admin_listen to 127.0.0.1",

@@ -139,10 +139,16 @@ class Pods:
             return str(error)
         return "ready" if answer.status == 200 else answer.text
 
+    def pre_stop(self, name: str) -> None:
+        """Runs the preStop hook. Here the node is not process 1, so the hook gets its real ID."""
+        *shell, script = self.spec(name)["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
+        kill, rest = script.split(" 1;")
+        subprocess.run([*shell, f"{kill} {self.running[name].pid};{rest}"], check=True)
+
     def stop(self, name: str) -> int:
         """Runs the preStop hook, sends SIGTERM, and returns the exit code."""
         spec = self.spec(name)
-        subprocess.run(spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"], check=True)
+        self.pre_stop(name)
         self.running[name].terminate()
         code = self.running[name].wait(timeout=spec["terminationGracePeriodSeconds"])
         del self.running[name]

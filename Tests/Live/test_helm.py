@@ -118,6 +118,40 @@ def test_values_that_cannot_work(release: str, values: Manifest, said: str) -> N
     assert done.returncode != 0 and said in done.stderr, done
 
 
+PERSISTENT = {"config": {"cache_disk": "persistent"}}
+
+
+@pytest.mark.parametrize("values, warnings", [
+    ({}, ["frequency cap"]), (PERSISTENT, ["emptyDir", "frequency cap"]),
+    ({"extraEnv": [{"name": "QUELL_CACHE_DISK", "value": "persistent"}]},
+     ["emptyDir", "frequency cap"]),
+    (PERSISTENT | {"caches": {"enabled": False}}, [])])
+def test_warnings_about_cache_nodes(values: Manifest, warnings: list[str]) -> None:
+    """The values still render, because earlier releases accepted them."""
+    done = helm("install", "--dry-run=client", "quell", values=USUAL | values)
+    assert done.returncode == 0, done
+    notes = done.stdout.partition("\nNOTES:")[2]
+    assert notes.count("WARNING") == len(warnings) and all(one in notes for one in warnings)
+
+
+def test_keda_keeps_nodes_with_an_outbox(tmp_path: Path) -> None:
+    """Evaluates the manual's trigger with Prometheus. KEDA itself does not run here."""
+    page = (ROOT / "Docs" / "operating" / "autoscaling.md").read_text()
+    scaled = yaml.safe_load(page.split("```yaml")[1].split("```")[0])
+    (trigger,) = (one for one in scaled["spec"]["triggers"] if "outbox" in one["metadata"]["query"])
+    # For a `Value`, Kubernetes multiplies the present number of pods by result / threshold.
+    assert (trigger["metricType"], trigger["metadata"]["threshold"]) == ("Value", "1")
+    series = [{"series": f'quell_cache_outbox_entries{{job="quell-caches", instance="{name}"}}',
+               "values": values} for name, values in (("c1", "0x20"), ("c2", "0 0 70 3 0x16"))]
+    checks = [{"expr": trigger["metadata"]["query"], "eval_time": f"{minute}m",
+               "exp_samples": [{"labels": "{}", "value": factor}]}
+              for minute, factor in ((1, 0), (2, 1), (3, 1), (15, 0))]
+    (tmp_path / "test.yml").write_text(yaml.safe_dump(
+        {"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]}))
+    subprocess.run(["promtool", "test", "rules", tmp_path / "test.yml"], check=True,
+                   timeout=DEADLINE)
+
+
 @pytest.fixture
 def pods(networks, tmp_path: Path) -> Iterator[Pods]:
     """With the Secrets that the manual creates; rclone's remote is a directory in each pod."""
@@ -183,6 +217,13 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     eventually(lambda: verdict(pods, "quell-caches-1", "ada@example.com") == "deny", "the cache")
     assert verdict(pods, "quell-caches-1", "grace@example.com") == "allow"
     run_forwarder(pods)
+
+    # A terminating pod fails the balancer's health check, and still stores opt-outs.
+    pods.pre_stop("quell-0")
+    for path in ("/readyz?for=unsubscribe", "/readyz", "/readyz?for=voter"):
+        eventually(lambda path=path: "stopping" in pods.probe("quell-0", path=path), path)
+    done = pods.forwarded("quell-0", "quell", "suppress", "bo@example.com", "--stream", "marketing")
+    assert done.returncode == 0 and pods.probe("quell-0", "livenessProbe") == "ready", done
 
     # The founder loses its volume while it may still create a cluster.
     assert pods.stop("quell-0") == 0

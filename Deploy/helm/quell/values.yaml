@@ -135,7 +135,8 @@ networkPolicy:
         matchLabels: {kubernetes.io/metadata.name: monitoring}
   admin: []
 
-# Seconds that a pod keeps serving after Kubernetes has begun to remove it from its Services.
+# Seconds that a terminating pod keeps serving while it fails its health checks. Allow more than
+# your load balancer needs to mark a pod as unhealthy.
 preStopSeconds: 5
 
 # For a cloud identity that rclone uses. Empty for the namespace's default account.

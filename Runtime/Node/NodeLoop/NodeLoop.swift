@@ -163,6 +163,8 @@ final class NodeLoop: Turn {
     private var lastTickNanos: UInt64 = 0
     /// Why the node must end; nil while it is well.
     private(set) var ending: Ending?
+    /// Set by SIGUSR1: the node fails its readiness checks, but keeps serving.
+    var isLeavingBalancer: Bool = false
 
     init(
         _ parts: NodeParts,

@@ -114,7 +114,14 @@ extension NodeLoop {
     /// Tells the serving loops; once a tick, and whenever an answer turns.
     func publishReadiness() {
         metrics.voting.set(unreadyAsVoter)
-        metrics.readiness.set(unready)
-        metrics.writability.set(unwritable)
+        metrics.readiness.set(isLeavingBalancer ? .stopping : unready)
+        metrics.writability.set(isLeavingBalancer ? .stopping : unwritable)
+    }
+
+    /// Lets a load balancer remove this node before SIGTERM closes its ports.
+    func leaveBalancer() {
+        log.notice("after SIGUSR1, the node fails its readiness checks until it restarts", [:])
+        isLeavingBalancer = true
+        publishReadiness()
     }
 }

@@ -120,9 +120,11 @@ containers:
       periodSeconds: 10
       timeoutSeconds: 5
       failureThreshold: 6
+    {{- /* quell-optouts also lists terminating pods. After SIGUSR1 the node fails its health checks
+    but keeps serving. As process 1, an earlier release ignores the signal. */}}
     lifecycle:
       preStop:
-        exec: {command: [sleep, {{ $values.preStopSeconds | quote }}]}
+        exec: {command: [sh, -c, "kill -USR1 1; sleep {{ int $values.preStopSeconds }}"]}
     resources: {{- toYaml .role.resources | nindent 6 }}
     volumeMounts:
       - {name: data, mountPath: /var/lib/quell}
