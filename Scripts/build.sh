@@ -4,6 +4,8 @@
 #     Scripts/build.sh [functions | program]        default: both
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=Scripts/swift.sh
+. Scripts/swift.sh
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 # Everything that the functions are built from; they are built again only when it has changed.
@@ -37,33 +39,15 @@ rm -f .build/commit-*.o
 echo "const char *quell_commit(void) { return \"$commit\"; }" |
     "$(dirname "$(readlink -f "$(command -v swiftc)")")/clang" -fPIC -x c -c - -o "$commit_object"
 
-# Prints a line for each Swift module that SwiftPM has compiled, and for every 50th C file.
-show_progress() {
-    local line modules=0 files=0 time
-    while IFS= read -r line; do
-        printf -v time '%d:%02d' $((SECONDS / 60)) $((SECONDS % 60))
-        if [[ $line =~ \]\ Compiling\ ([A-Za-z_]+)\ .*\.swift$ ]]; then
-            echo "build: $time compiled Swift module $((++modules)): ${BASH_REMATCH[1]}"
-        elif [[ $line == *'] Compiling '* ]] && ((++files % 50 == 0)); then
-            echo "build: $time compiled $files C files"
-        fi
-    done
-}
-
 echo 'build: the program (a first build compiles about 50 Swift modules and 400 C files)'
 # Swift's library is linked in, so that the program runs where no Swift is. Debian's libraries come
 # from Debian, or from the tarball of Scripts/package.sh, which has them in lib/quell. A backtrace
 # names its lines; what else a debugger would want takes a tenth of the time to build.
 # --disable-new-dtags makes lib/quell apply to the libraries that libzip itself needs, too.
-if ! swift build -c release --product quell --static-swift-stdlib \
+build_with_progress .build/build.log -c release --product quell --static-swift-stdlib \
     -Xswiftc -gline-tables-only -Xcc -gline-tables-only -Xlinker "$commit_object" \
-    -Xlinker "-rpath=\$ORIGIN/../lib/quell" -Xlinker --disable-new-dtags 2>&1 |
-    tee "$log" | show_progress; then
-    cat "$log" >&2
-    echo 'build: failed, see above' >&2
-    exit 1
-fi
-if [[ -f .build/javascript/engine.wasm && -d .build/wasmtime/wasmtime ]]; then
-    .build/release/quell function-child precompile "$PWD/.build/release/quell"
-fi
+    -Xlinker "-rpath=\$ORIGIN/../lib/quell" -Xlinker --disable-new-dtags
+# For `sudo make install`, whose PATH may lack Swift.
+dirname "$(readlink -f "$(command -v swiftc)")" >.build/toolchain
+precompile_engine "$PWD/.build/release/quell"
 echo 'build: .build/release/quell'

@@ -6,8 +6,11 @@
 # of them, which Tests/Live/test_functions_apart.py looks for.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=Scripts/swift.sh
+. Scripts/swift.sh
 
-flags=(-c debug --product quell --scratch-path .build-faults -Xswiftc -DFAULTS)
+flags=("${build_system[@]}" -c debug --product quell --scratch-path .build-faults
+    -Xswiftc -DFAULTS)
 swift build "${flags[@]}" 2>&1 | tail -3
 # The engine is looked for beside the program.
 ln -sfn "$PWD/.build/wasmtime" .build-faults/wasmtime

@@ -14,6 +14,8 @@
 # Scripts/sanitize.sh sets QUELL_FUZZ_SANITIZED to its own build with AddressSanitizer.
 set -uo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=Scripts/swift.sh
+. Scripts/swift.sh
 
 seconds=${1:-60}
 targets=(resp http token link form csv ndjson qfn address mail peer register member log cache state
@@ -40,7 +42,7 @@ build() {
     for module in Address Cluster FunctionHost FunctionKit Lists Mail Servers Storage Token \
         Milter Unpack WebhookFunction; do
         [[ -z ${QUELL_FUZZ_SANITIZED-} ]] || break
-        swift build -c release --sanitize fuzzer --scratch-path "$scratch" \
+        swift build "${build_system[@]}" -c release --sanitize fuzzer --scratch-path "$scratch" \
             -Xswiftc -enable-testing --target "$module" >>"$log" 2>&1 ||
             { cat "$log" >&2; fail 'the build failed, see above'; }
     done

@@ -14,9 +14,19 @@
 set -eu
 cd "$(dirname "$0")/.."
 prefix=${1:-/usr/local}
-if [ ! -x .build/release/quell ]; then
+if [ ! -x .build/release/quell ] || [ ! -f .build/toolchain ]; then
     echo 'install: .build/release/quell is not there; run `make build` first' >&2
     exit 1
+fi
+if ! command -v swift >/dev/null; then
+    # `make install` could not build. The last build must then be of these sources.
+    changed=$(find Package.swift Sources Runtime Functions -name .build -prune -o -type f \
+        ! -name '*.md' -newer .build/toolchain -print -quit)
+    if [ -n "$changed" ]; then
+        echo "install: $changed changed after the last build; run \`make build\` first" >&2
+        exit 1
+    fi
+    PATH=$PATH:$(cat .build/toolchain)
 fi
 mkdir -p "$prefix/bin" "$prefix/lib/quell/functions" "$prefix/lib/quell/wasmtime" \
     "$prefix/share/quell/kit"

@@ -58,9 +58,9 @@ TOOLS = {
 }
 # Debian's eslint finds its modules there even under a Node that is not Debian's.
 ENVIRONMENT = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
-# Ends a tool that hangs. In `make test`, the linters share the cores with a release build, and
+# Ends a tool that hangs. In CI, the linters share the cores with a release build, and
 # take several times as long as on an idle machine.
-SECONDS = 900
+SECONDS = 1800
 
 
 def run(command):

@@ -9,6 +9,8 @@
 # reports in that folder's `reports`. It must first catch a planted bug (Tests/Sanitize).
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=Scripts/swift.sh
+. Scripts/swift.sh
 
 tools=$(dirname "$(readlink -f "$(command -v swiftc)")")
 # Protocols, imports, functions, and mixed traffic on voters and a cache node.
@@ -46,7 +48,8 @@ build() {
     "$tools/clang" -Wall -Werror -fPIC "-DSANITIZE_${1^^}" "-DREPORTS=\"$reports\"" \
         "-DSYMBOLIZER=\"$tools/llvm-symbolizer\"" -c Tests/Sanitize/hooks.c -o "$scratch/hooks.o"
     echo "sanitize: building with the $1 sanitizer"
-    swift build "${@:2}" --scratch-path "$scratch" --sanitize "$1" -debug-info-format none \
+    swift build "${build_system[@]}" "${@:2}" --scratch-path "$scratch" --sanitize "$1" \
+        -debug-info-format none \
         -Xswiftc -gline-tables-only -Xcc -gline-tables-only "${coverage[@]}" "${hooks[@]}" \
         >"$scratch/build.log" 2>&1 || fail "the build failed: $(tail -n 40 "$scratch/build.log")"
     for name in wasmtime functions javascript; do ln -sfn "../.build/$name" "$scratch/$name"; done

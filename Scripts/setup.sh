@@ -3,8 +3,8 @@
 #
 #     Scripts/setup.sh [--list] [TARGET]
 #
-# Targets: build (the default), package, check, test, test-integration, test-all, release-check,
-# live, spark and bench.
+# Targets: build (the default), package, check, test, test-integration, test-remaining (or
+# test-all), release-check, live, spark and bench.
 #
 # On Debian 12 and 13 the script prints the missing packages of Scripts/packages.txt and installs
 # them with apt. Without root it prints the command to run and stops. On other systems it installs
@@ -22,9 +22,9 @@ case $target in
 build) groups=(build) ;;
 package) groups=(build package) ;;
 check) groups=(build lint blackbox) ;;
-test) groups=(build package lint blackbox live) ;;
+test) groups=(build blackbox) ;;
 test-integration | release-check) groups=(build package blackbox live integration senders) ;;
-test-all) groups=(build package lint blackbox live integration senders) ;;
+test-remaining | test-all) groups=(build package lint blackbox live integration senders) ;;
 live) groups=(build package lint blackbox live integration senders spark exporters) ;;
 spark) groups=(build blackbox senders spark) ;;
 bench) groups=(build bench senders) ;;
@@ -59,8 +59,14 @@ if [[ -n $only_list ]]; then
     exit 0
 fi
 
+tested=$(<.swift-version)
 command -v swift >/dev/null ||
-    fail "no \`swift\` on PATH; install Swift 6.3 from https://www.swift.org/install/linux/"
+    fail "no \`swift\` on PATH; install Swift $tested from https://www.swift.org/install/linux/"
+found=$(swift --version 2>/dev/null | sed -nE 's/.*Swift version ([0-9]+\.[0-9]+).*/\1/p') || true
+if [[ $found != "$tested" ]]; then
+    echo "setup: warning: Quell is tested with Swift $tested, and this is ${found:-unknown};" \
+        "if the build fails, install Swift $tested" >&2
+fi
 
 did_install=
 

@@ -4,7 +4,7 @@
 #   Scripts/sim.sh [SECONDS [FIRST_SEED]]      default 600 seconds, from seed 1000000
 #   Scripts/sim.sh bugs [SEEDS [BUG]]          each bug on purpose, or one: the first seed of 1,000
 #                                              that finds it, its time, and the smallest failure
-#   Scripts/sim.sh build                       builds the simulations that `make test` runs
+#   Scripts/sim.sh build                       builds the simulations that CI runs
 #   Scripts/sim.sh test [ARGUMENT...]          runs them, with these arguments for `swift test`
 #
 # Ends with a summary. Fails when a seed breaks a promise, or when a named rare state was never
@@ -15,6 +15,8 @@
 # the targets it needs. `bugs` and `test` share a second build, with seeded bugs and assertions.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=Scripts/swift.sh
+. Scripts/swift.sh
 
 root=$PWD
 mkdir -p .build-sim/Sources .build-sim/Tests
@@ -45,7 +47,7 @@ let package = Package(
 )
 PACKAGE
 cd .build-sim
-flags=(-c release -Xswiftc -enable-testing)
+flags=("${build_system[@]}" -c release -Xswiftc -enable-testing)
 checked=("${flags[@]}" -Xswiftc -DDEBUG -Xswiftc -assert-config -Xswiftc Debug
     -debug-info-format none --scratch-path .build-bugs)
 case ${1:-} in

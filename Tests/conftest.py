@@ -3,26 +3,46 @@
 import pytest
 
 from api import Api
-from cluster import Cluster
+from cluster import ROOT, Cluster
 from dealt import (  # noqa: F401 - pytest finds them here
-    pytest_addoption, pytest_collection_modifyitems, pytest_configure, pytest_runtest_protocol)
+    pytest_addoption, pytest_configure, pytest_runtest_protocol)
 from integration import pytest_runtest_setup, pytest_sessionstart  # noqa: F401
+from leaks import assert_no_secrets
+
+CORE_FILES = set((ROOT / "Tests" / "core.txt").read_text().splitlines())
 
 
-@pytest.fixture(scope="session")
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items):
+    """Marks the tests that `make test` runs."""
+    for item in items:
+        if item.nodeid.partition("::")[0] in CORE_FILES and not any(
+                map(item.get_closest_marker, ("integration", "slow", "alone", "released"))):
+            item.add_marker("core")
+
+
+def delete_segments(made):
+    """A node's log segments take 32 MiB, and those of a whole run 25 GB."""
+    for segment in made.dir.glob("*/[0-9]*.log"):
+        segment.unlink()
+
+
+@pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    """A node with two serving loops that no test may stop or kill."""
+    """A node for the tests of one file, which none may stop. It must not leak what they sent."""
     with Cluster(tmp_path_factory.mktemp("shared") / "dev", "--loops", "2") as made:
         yield made
+        assert_no_secrets(made)
+    delete_segments(made)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def node(cluster):
     """The shared node."""
     return cluster.node
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def api(node):
     """The shared node with the key that has every scope."""
     return Api(node)
@@ -44,6 +64,4 @@ def fresh(tmp_path):
     yield start
     for made in started:
         made.stop()
-        # A node's log segments take 32 MiB, and those of a whole run 25 GB.
-        for segment in made.dir.glob("*/[0-9]*.log"):
-            segment.unlink()
+        delete_segments(made)

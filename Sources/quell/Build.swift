@@ -17,6 +17,6 @@ enum Build {
         let told = ProcessInfo.processInfo.environment[Release.variable].flatMap { Int($0) }
         if let told { (disk, wire) = (told, told) }
         return "quell \(Version.number) (commit \(commit), disk \(disk), wire \(wire), "
-            + "abi \(Version.abi))"
+            + "abi \(Version.abi))" + (Version.isQuick ? " - \(Version.quickNote)" : "")
     }
 }

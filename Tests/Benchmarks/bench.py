@@ -204,7 +204,11 @@ def main():
     called = arguments()
     if called.binary:
         os.environ["QUELL_TEST_BINARY"] = str(called.binary.resolve())
+    from cluster import BINARY, quell
     from rounds import ROUNDS_LEAST
+    for program in filter(None, (BINARY, called.beside)):
+        if "quick build" in quell("--version", program=Path(program).resolve()).stdout:
+            sys.exit(f"bench: {program} is a quick build; measure the program of `make build`")
     for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGALRM):
         signal.signal(number, stop)
     signal.alarm(HOURS_LIMIT * 3_600)

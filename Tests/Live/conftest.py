@@ -1,6 +1,6 @@
 """What live tests share: how long they run, where their figures are printed, breakable networks.
 
-`make test` runs a short form of each; `QUELL_LIVE=full` (`make live`) the whole.
+CI runs a short form of each; `QUELL_LIVE=full` (`make live`) the whole.
 """
 
 import os

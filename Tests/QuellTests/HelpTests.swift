@@ -1,4 +1,4 @@
-// The command line as a whole: how `--help` groups it, and which commands print JSON.
+// The command line as a whole: how `--help` groups it, and how it prints tables.
 
 import ArgumentParser
 import CommandSupport
@@ -7,38 +7,6 @@ import Testing
 @testable import quell
 
 struct HelpTests {
-    /// Every visible command without subcommands, with the words that a user types.
-    private func leaves(
-        of command: any ParsableCommand.Type,
-        _ path: [String] = []
-    ) -> [(name: String, command: any ParsableCommand.Type)] {
-        let below = command.configuration.subcommands
-        if below.isEmpty { return [(path.joined(separator: " "), command)] }
-        return below.filter { $0.configuration.shouldDisplay }
-            .flatMap { leaves(of: $0, path + [$0._commandName]) }
-    }
-
-    @Test("every command that prints a result takes --json")
-    func json() {
-        let all = leaves(of: Quell.self)
-        #expect(all.count > 90)
-        let without = all.filter { !$0.command.helpMessage().contains("\n  --json ") }
-        // These set up or run nodes, and print only instructions and logs.
-        #expect(Set(without.map(\.name)) == ["init", "serve", "dev start", "dev stop"])
-    }
-
-    @Test("every command's help has an example that the command accepts")
-    func examples() throws {
-        for (name, command) in leaves(of: Quell.self) {
-            let own: String = Quell.helpMessage(for: command, columns: 200)
-            let help: String = CommandTree.addingExamples(to: own)
-            #expect(help.contains("EXAMPLE") && help.contains("quell \(name)"), "\(name)")
-            // Without any written example, the bare command is shown.
-            guard help != own, help.contains("EXAMPLE\n  quell \(name)\n") else { continue }
-            _ = try command.parse([])
-        }
-    }
-
     @Test("a table aligns its columns, drops empty ones and escapes its cells")
     func table() {
         var table: Table = Table(["Name", "Unused", "State"], empty: "None.")

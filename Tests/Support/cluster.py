@@ -2,7 +2,7 @@
 
 Nothing here knows the server's insides: it reads DIR/cluster.json, speaks HTTP and sends signals.
 Every wait is a poll with a deadline; none is a sleep that stands for an assertion. Every address
-and token that a test makes is remembered, so that the last test can look for them on disk.
+and token that a test makes is remembered, so that leaks.py can look for them on disk.
 """
 
 import contextlib
@@ -45,7 +45,7 @@ def eventually(condition, what, seconds=DEADLINE, every=None):
     """Polls until the condition holds and returns its value; fails by name at the deadline.
 
     The pauses grow with the wait, which leaves the CPU to the nodes. To catch a state that passes
-    quickly, fix them with `every`.
+    quickly, or to call at a certain rate, fix them with `every`.
     """
     start = time.monotonic()
     while True:
@@ -55,7 +55,7 @@ def eventually(condition, what, seconds=DEADLINE, every=None):
         waited = time.monotonic() - start
         if waited > seconds:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(min(0.01 + waited / 100, 0.05) if every is None else every)
+        time.sleep(min(0.01 + waited / 4, 0.25) if every is None else every)
 
 
 def outlast(seconds, since=None):

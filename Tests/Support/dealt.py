@@ -4,8 +4,6 @@ Every run collects all files and takes the next one that no other has taken, so 
 once, whole, with its module's fixtures, and no list has to name it. A run that waits takes fewer
 files than one that does not, and both end together. What a run has taken and not finished is lost
 with it: its exit status says so (Scripts/tally.py).
-
-A file marked `each_run` is for every run, and goes last: it looks at what that run has left behind.
 """
 
 import os
@@ -27,17 +25,11 @@ def pytest_configure(config):
 ASKED = pytest.StashKey()
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items):
-    """Moves the tests marked `each_run` to the end, whichever folder they are in."""
-    items.sort(key=lambda item: item.get_closest_marker("each_run") is not None)
-
-
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_protocol(item):
     """Passes over a test whose file another run has."""
     place = item.config.getoption("deal", None)
-    if not place or item.get_closest_marker("each_run"):
+    if not place:
         return None
     asked, name = item.config.stash[ASKED], item.nodeid.partition("::")[0]
     if name not in asked:

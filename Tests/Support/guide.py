@@ -15,8 +15,8 @@ from node_package import install
 
 JARS = ":".join(f"/usr/share/java/jackson-{part}.jar" for part in (
     "core", "annotations", "databind"))
-# `swift build --build-tests` makes it; another package would build all of this one anew.
-WORKER = Path(os.environ.get("QUELL_TEST_WORKER", ROOT / ".build-tests" / "debug" / "worker"))
+# `Scripts/quick.sh tests` makes it; another package would build all of this one anew.
+WORKER = Path(os.environ.get("QUELL_TEST_WORKER", ROOT / ".build-quick" / "debug" / "worker"))
 TOOLS = {"python": sys.executable, "swift": str(WORKER), "js": "node", "java": "javac", "go": "go",
          "php": "php"}
 # Where Debian has them; its own Node looks there by itself.

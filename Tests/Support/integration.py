@@ -1,6 +1,6 @@
-"""Keeps third-party programs out of the tests that `make test` runs.
+"""Keeps third-party programs out of the tests that lack the `integration` marker.
 
-A developer's machine usually has these programs, so a test without the `integration` marker that
+A developer's machine usually has these programs, so such a test that
 used one would pass there and fail on a new machine. This plugin makes it fail everywhere.
 """
 

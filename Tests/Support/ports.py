@@ -1,45 +1,48 @@
 """Ports for the nodes of tests, chosen so that two runs side by side do not meet."""
 
 import collections
-import fcntl
 import random
 import socket
-import tempfile
-from pathlib import Path
 
-RESERVED = collections.deque()
+# Below the ports that Linux gives to outgoing connections.
+FIRST_PORT, LAST_PORT, RANGE_PORTS = 15_000, 32_000, 1_000
+CLAIMS = []
+# The blocks of ten ports in this process's ranges, the one used longest ago first.
+BLOCKS = collections.deque()
 
 
 def free_block(count=1):
     """A base port with ten free ports for each of `count` nodes, TCP and UDP.
 
-    Runs of tests go side by side, and a port is bound only when its node starts: the blocks chosen
-    last are reserved among them.
+    A port is bound only while its node runs, so each process takes its ports from ranges that no
+    other process uses. It claims another range when none of its blocks is free.
     """
-    for _ in range(200):
-        base = random.randrange(15_000, 31_000, 10)
-        if not all(free_port(base + offset) for offset in range(10 * count)):
+    while True:
+        for _ in range(len(BLOCKS)):
+            base = BLOCKS[0]
+            BLOCKS.rotate(-1)
+            if base % RANGE_PORTS + 10 * count <= RANGE_PORTS and all(
+                    free_port(base + offset) for offset in range(10 * count)):
+                BLOCKS.rotate(1 - count)
+                return base
+        first = claim_range()
+        BLOCKS.extendleft(reversed(range(first, first + RANGE_PORTS, 10)))
+
+
+def claim_range():
+    """The first port of a range that belongs to this process until it exits."""
+    firsts = range(FIRST_PORT, LAST_PORT, RANGE_PORTS)
+    for first in random.SystemRandom().sample(firsts, len(firsts)):
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            # An abstract name leaves no file behind that another user could not open.
+            claim.bind(f"\0quell-test-ports-{first}")
+        except OSError:
+            claim.close()
             continue
-        claims = [claim(base + 10 * node) for node in range(count)]
-        if all(claims):
-            RESERVED.extend(claims)
-            while len(RESERVED) > 30:
-                RESERVED.popleft().close()
-            return base
-        for held in filter(None, claims):
-            held.close()
-    raise AssertionError("no free block of ports between 15000 and 31000")
-
-
-def claim(base):
-    """A block's file, locked until it is closed; None when another run has it."""
-    held = open(Path(tempfile.gettempdir()) / f"quell-ports-{base}", "a", encoding="utf-8")
-    try:
-        fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError:
-        held.close()
-        return None
-    return held
+        CLAIMS.append(claim)
+        return first
+    raise AssertionError(f"other tests use all ports from {FIRST_PORT} to {LAST_PORT}")
 
 
 def free_port(port):

@@ -79,8 +79,9 @@ class Reader:
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(folder), **CACHE}
         for name in ("Makefile", "Scripts"):
             (folder / name).symlink_to(ROOT / name)
-        (folder / ".build" / "release").mkdir(parents=True)
-        (folder / ".build" / "release" / "quell").symlink_to(BINARY)
+        for build in (".build/release", ".build-quick/debug"):
+            (folder / build).mkdir(parents=True)
+            (folder / build / "quell").symlink_to(BINARY)
         for name in ("functions", "wasmtime"):
             (folder / ".build" / name).symlink_to(ROOT / ".build" / name)
         # A cluster keeps its ports: from here on the page's own commands use free ones.
@@ -103,7 +104,7 @@ class Reader:
     def as_on_the_page(self, text: str) -> str:
         """Ports and folders as the page has them."""
         text = text.replace(str(BINARY.resolve()), f"{HOME}/.build/release/quell")
-        text = text.replace(str(self.folder), HOME)
+        text = re.sub(f"'({HOME}[^']*)'", r"\1", text.replace(str(self.folder), HOME))
         return re.sub(
             r"(127\.0\.0\.1:)(\d+)",
             lambda found: found[1] + str(int(found[2]) - self.base + PAGE_PORT)
@@ -171,13 +172,13 @@ class Reader:
         eventually(lambda: marks_in(state) >= count, "the marks are in n3's state")
 
     def make(self, words: list[str], expected: list[str]) -> None:
-        """`make run` runs without its build, which is here; of others make must know the target."""
+        """`make dev` runs without its build, which is here; of others make must know the target."""
         words = words[words.index("make"):]
-        if words != ["make", "run"]:
+        if words != ["make", "dev"]:
             subprocess.run([words[0], "-n", *words[1:]], cwd=ROOT, check=True, capture_output=True)
             return
-        read = self.leave_running(["make", "-o", "build", "run"])
-        eventually(lambda: "Press Ctrl-C" in read(), "`make run` is ready")
+        read = self.leave_running(["make", "-o", "quick", "dev"])
+        eventually(lambda: "Press Ctrl-C" in read(), "`make dev` is ready")
         assert not expected or matches(expected, read()), read()
 
     def leave(self) -> None:

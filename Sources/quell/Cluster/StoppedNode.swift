@@ -1,5 +1,6 @@
 // Findings that need the files of a node on this machine: why it is down, and where its log is.
 
+import CommandSupport
 import Foundation
 import Node
 
@@ -23,7 +24,8 @@ extension Finding {
             let advice: String = next
         else { return self }
         let folder: String = (directory as NSString).deletingLastPathComponent
-        let restart: String = "`quell dev stop --dir \(folder)` and your `quell dev` command"
+        let word: String = Terminal.shellWord(folder)
+        let restart: String = "`quell dev stop --dir \(word)` and your `quell dev` command"
         var copy: Finding = self
         if cause == "node_down" {
             let why: String = LastFailure(in: directory).cause ?? "read \(directory).log"

@@ -25,7 +25,9 @@ TOURS = [[page] for page in PAGES] + [["README.md", *(
 @pytest.mark.parametrize("pages", TOURS, ids=" ".join)
 def test_page(pages, tmp_path):
     """Every command of the page does what the page shows."""
-    reader = Reader(tmp_path)
+    folder = tmp_path / "José Projects"
+    folder.mkdir()
+    reader = Reader(folder)
     try:
         for page in pages:
             for command, expected in commands(page):

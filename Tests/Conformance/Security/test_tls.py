@@ -198,7 +198,7 @@ def test_arrow_with_a_private_ca(secure, root, monkeypatch):
 @pytest.mark.alone
 def test_swift_client_with_a_private_ca(secure, root):
     """The cache allows over TLS while HTTP is unreachable, and hears of an opt-out."""
-    program = ROOT / ".build-tests" / "debug" / "worker"
+    program = ROOT / ".build-quick" / "debug" / "worker"
     if not program.exists():
         pytest.skip("the Swift worker is not built; run `make test`")
     reader, topic = address(), ("topic", "add", "news", "--stream", "marketing", "--tenant", "acme")

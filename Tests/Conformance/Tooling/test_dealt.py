@@ -20,14 +20,11 @@ def test_it():
 
 
 def test_each_file_is_for_one_run(tmp_path):
-    """A new file needs no list, and what is marked `each_run` is for both."""
+    """A new file needs no list."""
     for name, line in FILES.items():
         (tmp_path / f"{name}.py").write_text(TEST.format(line))
-    (tmp_path / "test_e.py").write_text(
-        "import pytest\n\n\n@pytest.mark.each_run\ndef test_it():\n    pass\n")
     (tmp_path / "conftest.py").write_text((ROOT / "Tests" / "conftest.py").read_text())
-    (tmp_path / "pytest.ini").write_text(
-        f"[pytest]\npythonpath = {ROOT / 'Tests' / 'Support'}\nmarkers =\n    each_run\n")
+    (tmp_path / "pytest.ini").write_text(f"[pytest]\npythonpath = '{ROOT / 'Tests' / 'Support'}'\n")
     (tmp_path / "deal").mkdir()
     command = ["/usr/bin/python3", "-m", "pytest", "-q", "--deal=deal", "--junitxml"]
     runs = [
@@ -39,14 +36,4 @@ def test_each_file_is_for_one_run(tmp_path):
     taken = sorted(
         [case.get("classname") for case in ElementTree.parse(tmp_path / f"{run}.xml").iter(
             "testcase")] for run in "12")
-    assert taken == [["test_a", "test_e"], ["test_b", "test_c", "test_d", "test_e"]], said
-
-
-def test_each_run_goes_last():
-    """The search for secrets follows the tests of a folder that sorts after its own."""
-    done = subprocess.run(
-        ["/usr/bin/python3", "-m", "pytest", "-q", "--collect-only",
-         "Tests/Conformance/Security/test_z_secrets.py", __file__],
-        cwd=ROOT, capture_output=True, text=True, timeout=DEADLINE, check=True)
-    tests = [line for line in done.stdout.splitlines() if "::" in line]
-    assert "test_dealt" in tests[0] and "test_z_secrets" in tests[-1], tests
+    assert taken == [["test_a"], ["test_b", "test_c", "test_d"]], said

@@ -15,7 +15,7 @@ import os, pytest
 from pytest import mark, param
 
 @mark.parametrize("group", [
-    "plain", param("each", marks=mark.each_run), param("slow", marks=mark.slow),
+    "plain", param("slow", marks=mark.slow),
     param("alone", marks=mark.alone), param("other", marks=mark.integration),
     param("other alone", marks=[mark.integration, mark.alone])])
 def test_program(group):
@@ -43,11 +43,11 @@ def test_every_test_of_the_tree_runs(tmp_path: Path) -> None:
         env={"PATH": os.environ["PATH"], "QUELL_TEST_RUNS": "1", "TMPDIR": str(tmp_path)},
         capture_output=True, text=True, timeout=DEADLINE, check=False, start_new_session=True)
     assert (done.returncode, done.stderr) == (1, ""), done.stdout
-    assert "8 of 8 black-box tests (100%)" in done.stdout
+    assert "7 of 7 black-box tests (100%)" in done.stdout
     assert done.stdout.splitlines()[-4:] == [
         "EXPECTED Tests.Conformance.test_old: test_listed (wording: The message names the flag.)",
         "FAILED black-box-1 Tests.Conformance.test_old: test_unlisted", "    assert False",
-        "7 passed, 1 failed, 0 skipped"]
+        "5 passed, 1 failed, 0 skipped"]
 
 
 @pytest.mark.parametrize("listed, runner, outcome, code, message", [

@@ -67,13 +67,13 @@ def test_setup_without_root(tmp_path):
 @pytest.mark.parametrize("system, parser", [
     ("debian 12", "node-llhttp"), ("debian 13", "libllhttp-dev")])
 def test_each_target_installs_only_what_it_needs(tmp_path, system, parser):
-    """No test tool for a build; no mail server, browser or further compiler for `make test`."""
-    build, test, integration = (
+    """No test tool for a build; no linter, mail server, browser or compiler for `make test`."""
+    build, test, remaining = (
         set(set_up(tmp_path, system, "--list", target).stdout.split())
-        for target in ("build", "test", "test-integration"))
-    heavy = {"postfix", "chromium", "golang-go", "rustc", "php-cli", "prometheus"}
+        for target in ("build", "test", "test-remaining"))
+    heavy = {"postfix", "chromium", "golang-go", "rustc", "php-cli", "prometheus", "shellcheck"}
     assert parser in build and build < test and "python3-pytest" in test - build
-    assert heavy <= integration and not heavy & test
+    assert heavy <= remaining and not heavy & test
 
 
 def test_setup_on_another_linux(tmp_path):
@@ -112,14 +112,40 @@ def test_no_test_sleeps_outside_a_loop():
                 if "Benchmarks" not in file.parts for line in sleeps(ast.parse(file.read_text()))]
 
 
-def test_make_run_is_dev():
-    """`make run` sets up, builds, starts a local cluster in the foreground."""
+def commands_of(*arguments, path=os.environ["PATH"]):
+    """The commands that make would run."""
     done = subprocess.run(
-        ["make", "-n", "--no-print-directory", "run"],
+        ["make", "-n", "--no-print-directory", *arguments], env={"PATH": path},
         cwd=ROOT, capture_output=True, text=True, check=True)
-    lines = [shlex.split(line) for line in done.stdout.splitlines()]
-    assert ["Scripts/setup.sh"] in lines and ["Scripts/build.sh"] in lines
-    assert lines[-1][:3] == ["exec", ".build/release/quell", "dev"]
+    return [shlex.split(line) for line in done.stdout.splitlines()]
+
+
+@pytest.mark.parametrize("target, script, program", [
+    ("run", "Scripts/build.sh", ".build/release/quell"),
+    ("dev", "Scripts/quick.sh", ".build-quick/debug/quell")])
+def test_make_run_is_dev(target, script, program):
+    """Each sets up, makes its own build, and starts a local cluster in the foreground."""
+    lines = commands_of(target)
+    assert [line for line in lines if line[0].startswith("Scripts/")] == [
+        ["Scripts/setup.sh"], [script]]
+    assert lines[-1][:3] == ["exec", program, "dev"]
+
+
+def test_all_tests_are_those_of_ci():
+    in_ci = [line.split()[1] for line in (ROOT / ".ci" / "run").read_text().splitlines()
+             if line.startswith("make ")]
+    for arguments in (["test-all"], ["test", "INTEGRATION=yes"]):
+        assert [line[-1] for line in commands_of(*arguments)] == in_ci
+
+
+def test_the_core_files_exist():
+    names = (ROOT / "Tests" / "core.txt").read_text().splitlines()
+    assert all((ROOT / name).is_file() for name in names if name and not name.startswith("#"))
+
+
+def test_an_untested_compiler_gets_a_warning(tmp_path):
+    done = set_up(tmp_path, "fedora 42", programs={"swift": "echo 'Swift version 9.9 (x)'"})
+    assert done.returncode == 0 and "and this is 9.9" in done.stderr, done
 
 
 GREEN = '<testsuites><testsuite><testcase classname="a" name="b"/></testsuite></testsuites>'

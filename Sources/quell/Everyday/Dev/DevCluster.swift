@@ -79,7 +79,8 @@ struct DevCluster {
                     throw Failure(
                         .configuration,
                         "\(node.name) is already running as pid \(pid); "
-                            + "use it, or `quell dev stop --dir \(directory)` first"
+                            + "use it, or `quell dev stop --dir \(Terminal.shellWord(directory))` "
+                            + "first"
                     )
                 }
             }
