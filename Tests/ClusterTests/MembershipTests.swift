@@ -98,6 +98,20 @@ private func accusation(
 
 @Suite("Membership: what is believed")
 struct MembershipBeliefTests {
+    @Test("a member that stops before it has told its incarnation returns without a refutation")
+    func silentFromTheStart() throws {
+        var observer = MemberStory()
+        _ = observer.link(3)
+        observer.pass(120 * second)
+        let verdict: MemberRecord = try #require(observer.record(3))
+        #expect(verdict.state == .unreachable && verdict.incarnation == 0)
+        var member = MemberStory()
+        member.machine = Membership(own: .made(3), book: nil, seed: 1)
+        member.tell(verdict, from: 1)
+        observer.tell(member.machine.own, from: 3)
+        #expect(observer.state(3) == .alive && member.machine.counts.refutations == 0)
+    }
+
     @Test("tellings form a total order: evicted, then incarnation, then state (SWIM 4.2)")
     func order() {
         var ordered: [MemberRecord] = []

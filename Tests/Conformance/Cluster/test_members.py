@@ -86,6 +86,9 @@ def test_killed_and_back(three):
 def test_stopped_and_back(three):
     """SIGSTOP refuses nothing: probes find it, and it takes the verdict back when it goes on."""
     n1, n2, n3 = three.nodes
+    # An accusation of a member whose incarnation is still unknown needs no refutation.
+    for node in (n1, n2):
+        eventually(lambda: complete(node), "n3's incarnation")
     n3.pause()
     try:
         for node in (n1, n2):
