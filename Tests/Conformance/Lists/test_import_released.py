@@ -1,0 +1,84 @@
+"""Every sample list is imported as the latest release imports it, apart from named corrections."""
+
+import re
+import subprocess
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from api import Api
+from cluster import ROOT, Cluster, quell
+from releases import RELEASED, needs_released
+from sample_lists import AMBIGUOUS, CLEAR, FLAGGED, People, as_flags
+
+# The samples whose result was wrong, by words that the changelog's newest section must contain.
+CORRECTED = {
+    "`--stream '*'`": ["a log", "a log of transactional mail", "a log in JSON"],
+    "`--topic-column`": [
+        "topics alone", "topics after an ID", "topics in JSON", "topics beside ignored streams"],
+    "number in a note": ["a number in a note", "a number in a note beside a state"],
+    "`unsubscribed=true`": ["an essential answer", "an essential date", "an essential consent"],
+}
+
+
+def version(text: str) -> list[int]:
+    return [int(part) for part in re.findall(r"(\d+)\.(\d+)\.(\d+)", text)[0]]
+
+
+def is_superseded() -> bool:
+    """Whether the released program is older than the latest release."""
+    if not RELEASED.exists():
+        return False
+    listed = subprocess.check_output([ROOT / "Scripts" / "released.sh", "--list"], text=True)
+    return version(quell("--version", program=RELEASED).stdout) < version(listed.split()[-1])
+
+
+# Without the marker `released`, the runs with earlier releases do not select these tests.
+needs_latest = pytest.mark.skip("needs the latest release") if is_superseded() else needs_released
+
+
+def samples() -> Iterator[tuple[str, str, list[str]]]:
+    """The name, the list and the flags of each import."""
+    for name, (template, query, _) in FLAGGED.items():
+        yield name, template, as_flags(query)
+    for flags in (["--stream=marketing"], ["--stream=marketing", "--strict"],
+                  ["--stream=*", "--reason=unsubscribe"], ["--stream=transactional"]):
+        for name, template in CLEAR.items():
+            yield f"{name} {flags}", template, flags
+    for name, (template, _, condition) in AMBIGUOUS.items():
+        yield name, template, ["--stream=marketing"]
+        yield f"{name} {condition}", template, ["--stream=marketing", "--where", condition]
+
+
+def result(cluster: Cluster, program: Path | None, people: People, flags: list[str]) -> object:
+    """The exit code, the counts, and what is stored about each recipient."""
+    done = quell("import", people.file, *flags, "--cluster", cluster.file, program=program)
+    stored = [
+        sorted((mark["stream"], mark["topic"], mark["reason"], "until" in mark, mark.get("ref"))
+               for mark in Api(cluster.node).marks(who))
+        for who in people.stays + people.left]
+    return done.returncode, done.stdout.partition(", in ")[0], stored
+
+
+@needs_latest
+def test_only_corrections_differ(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    sides = [(fresh(name="released", program=RELEASED), RELEASED), (fresh(name="new"), None)]
+    for cluster, program in sides:
+        done = quell("stream", "add", "login", "--class", "transactional", "--essential",
+                     "--cluster", cluster.file, program=program)
+        assert done.returncode == 0, done
+    corrected = {name for names in CORRECTED.values() for name in names}
+    unexpected = {}
+    for name, template, flags in samples():
+        people = People(template, tmp_path)
+        before, after = (result(*side, people, flags) for side in sides)
+        if (before != after) != (name in corrected):
+            unexpected[name] = before, after
+    assert not unexpected, "update CORRECTED if these are corrections, or a release has them"
+
+
+@needs_latest
+def test_the_changelog_names_the_corrections() -> None:
+    newest = " ".join((ROOT / "CHANGELOG.md").read_text().split("\n## ")[1].split())
+    assert [words for words in CORRECTED if words not in newest] == []
