@@ -24,17 +24,35 @@ package struct RecordRoutes {
         self.jobs = jobs
     }
 
+    /// Lists the records of a subject; `queue` has the jobs of the listener that got the request.
     package func suppressions(
         _ call: Call,
         by asker: RecognisedKey,
+        _ exchange: Exchange,
+        waitingIn queue: JobQueue,
         into answer: inout HTTPAnswer
-    ) throws {
+    ) throws -> Disposition {
         let subject = try worker.subject(in: call, asker.tenant)
         let proves = asker.key.scopes.contains(.consent)
-        let own = try show(subject.person, subject.rule, asker.tenant, proves: proves)
-        let rules = try subject.addressDomain.map {
-            try show($0.person, $0, asker.tenant, proves: false)
+        let memory: MarkMemory = worker.view.memory()
+        let people: [Person] = [subject.person, subject.addressDomain?.person].compactMap { $0 }
+        guard people.contains(where: { memory.hasSeenRecently($0) }) else {
+            try list(subject, asker.tenant, proves: proves, into: &answer)
+            return .answered
         }
+        let job = RecordListJob(exchange, subject, proves: proves, routes: self)
+        job.door = call.door
+        return queue.begin(job, into: &answer)
+    }
+
+    fileprivate func list(
+        _ subject: RecordSubject,
+        _ tenant: KnownTenant,
+        proves: Bool,
+        into answer: inout HTTPAnswer
+    ) throws {
+        let own = try show(subject.person, subject.rule, tenant, proves: proves)
+        let rules = try subject.addressDomain.map { try show($0.person, $0, tenant, proves: false) }
         answer.json { json in
             json.beginObject()
             json.key("marks")
@@ -264,6 +282,31 @@ package struct RecordRoutes {
         }
         json.endArray()
         json.field("source", mark?.suppressions.last?.shownSource.name)
+    }
+}
+
+/// A list of records that waits for a checkpoint, because a large import may have added one.
+private final class RecordListJob: StateJob {
+    private let subject: RecordSubject
+    private let proves: Bool
+    private let routes: RecordRoutes
+
+    init(_ exchange: Exchange, _ subject: RecordSubject, proves: Bool, routes: RecordRoutes) {
+        self.subject = subject
+        self.proves = proves
+        self.routes = routes
+        super.init(exchange, subject.person.tenant)
+    }
+
+    override var takesPlace: Bool { false }
+
+    override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
+        worker.respond(to: caller) { answer in
+            do {
+                try self.routes.list(self.subject, tenant, proves: self.proves, into: &answer)
+            } catch { answer.unavailable("This node cannot read its records.") }
+        }
+        return true
     }
 }
 

@@ -19,6 +19,7 @@ package class StateJob: Job {
     package var isWaiting = true
     package var lastTurn: UInt64 = 0
     package let tenant: TenantID
+    package var takesPlace: Bool { true }
     /// The listener that the request came to.
     var door: Call.Door = .http
     var caller: Caller { Caller(door: door, exchange: exchange, asksForNodes: self is ReportJob) }
@@ -129,7 +130,7 @@ extension JobQueue {
     /// Begins a walk; the node loop says up to where the state must be.
     package func begin(_ job: StateJob, into answer: inout HTTPAnswer) -> Disposition {
         let exchange = job.exchange
-        guard hasRoom(for: job.tenant, into: &answer) else { return .answered }
+        guard !job.takesPlace || hasRoom(for: job.tenant, into: &answer) else { return .answered }
         guard worker.node.post(.checkpoint(loop: worker.index, job.caller)) else {
             answer.unavailable("This node is too busy; try again later.")
             return .answered

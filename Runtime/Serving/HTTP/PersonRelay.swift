@@ -56,7 +56,15 @@ struct RelayedRoutes {
             case .forwarders: forwarders.list(into: &answer)
             case .endForwarders: return try forwarders.remove(call, relayed.exchange)
             case .check: try checkOne(call, by: asker, relayed.exchange, into: &answer)
-            case .suppressions: try records.suppressions(call, by: asker, into: &answer)
+            case .suppressions:
+                let disposition: Disposition = try records.suppressions(
+                    call,
+                    by: asker,
+                    relayed.exchange,
+                    waitingIn: jobs,
+                    into: &answer
+                )
+                if disposition == .later { return }
             case .history: try HistoryRoute(worker: worker).history(call, by: asker, into: &answer)
             case .counts:
                 let job = try CountsJob(call, of: tenant, relayed.exchange, worker)

@@ -324,7 +324,13 @@ final class PublicService: HTTPService {
         case .observe: return try checks.observe(call, by: asker, exchange, into: &answer)
         case .suppressions:
             try worker.needMarks()
-            try records.suppressions(call, by: asker, into: &answer)
+            return try records.suppressions(
+                call,
+                by: asker,
+                exchange,
+                waitingIn: jobs,
+                into: &answer
+            )
         case .suppress: return try records.suppress(call, by: asker, exchange)
         case .history:
             try worker.needMarks()

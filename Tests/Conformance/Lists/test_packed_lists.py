@@ -65,7 +65,7 @@ def test_date_cells(
     rows = row("Email", "Unsubscribed at") + row(who, f'<c s="{style}"><v>{number}</v></c>')
     done = run(api, "import", saved(tmp_path, workbook({"Left": rows}, properties=properties)))
     assert done.returncode == 0, done
-    assert eventually(lambda: api.marks(who), "the checkpoint")[0]["since"].startswith(since)
+    assert api.marks(who)[0]["since"].startswith(since)
 
 
 def test_numbers_as_external_ids(api: Api, tmp_path: Path) -> None:
@@ -202,7 +202,7 @@ def test_hashed_rows_keep_their_other_columns(api: Api, tmp_path: Path) -> None:
     done = run(api, "import", hashes, "--match", audience)
     assert done.returncode == 65 and f"{hashes}:7: " in done.stderr, done
     assert decisions(api, bounced, stays, plain) == ["deny", "allow", "deny"]
-    assert eventually(lambda: api.marks(bounced), "the checkpoint")[0]["reason"] == "hard_bounce"
+    assert api.marks(bounced)[0]["reason"] == "hard_bounce"
 
 
 def test_hashes_that_cannot_be_matched(tmp_path: Path) -> None:
