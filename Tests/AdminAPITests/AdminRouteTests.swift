@@ -39,6 +39,19 @@ import Wire
         #expect(node.written.count == before)
     }
 
+    @Test("a starter tenant's key is returned again after a 503, and never after a 200")
+    func starterRetry() throws {
+        let body: String = #"{"name":"acme","starter":true}"#
+        node.refusal = .notDurable
+        #expect(node.send(.post, "/v1/tenants", body)?.status == 503)
+        node.refusal = nil
+        let text: String = try #require(node.send(.post, "/v1/tenants", body)?["key"]?.string)
+        let bytes: [UInt8] = Array(text.utf8)
+        let key: ApiKey? = ApiKey(text: bytes.span)
+        #expect(key.flatMap { node.catalog.key(hash: $0.hash) }?.name == "app")
+        #expect(node.send(.post, "/v1/tenants", body)?.status == 409)
+    }
+
     @Test("a new tenant has a link key, and an erased tenant's name is not reused")
     func tenants() {
         #expect(node.send(.get, "/v1/tenants")?.column("tenants", "name") == ["shop"])
