@@ -6,6 +6,12 @@ import Suppression
 import Wire
 
 struct LabelsSetting: TenantSetting {
+    private static let shape: Shape = .object(
+        [:],
+        optional: ["title": .anyObject, "description": .anyObject, "hidden": .flag],
+        isClosed: true
+    )
+
     var reach: SettingReach { .streamOrTopic }
     var path: StaticString { "/v1/labels" }
     var listedAfter: AdminRoute { .endTopic }
@@ -29,7 +35,7 @@ struct LabelsSetting: TenantSetting {
         Operation(
             "Replace the titles and descriptions of a stream or a topic, and whether it is hidden.",
             json: .object(
-                ["tenant": .name, "stream": .name, "labels": .anyObject],
+                ["tenant": .name, "stream": .name, "labels": LabelsSetting.shape],
                 optional: ["topic": Shape.text.orNull],
                 isClosed: true
             ),
