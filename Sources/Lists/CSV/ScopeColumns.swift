@@ -105,6 +105,7 @@ struct ScopeColumns: Sendable {
         func isNamed(_ name: String) -> Bool {
             names?.texts.contains { CSVLayout.isSame($0, name) } == true
         }
+        hasSince = isNamed("since")
         var stream: Int? = try find(options.streamColumn, .stream)
         if stream == nil, options.namesTopics, options.stream != nil {
             guard let topic = try find(options.topicColumn, .topic) else { return }
@@ -166,7 +167,6 @@ struct ScopeColumns: Sendable {
                     + options.spelled("\(role)-column", ListOptions.noColumn)
             )
         }
-        hasSince = isNamed("since")
         isExport = reason != nil || hasSince
         isUnedited =
             options.streamColumn == nil && options.topicColumn == nil

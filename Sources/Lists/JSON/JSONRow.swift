@@ -205,6 +205,7 @@ struct JSONRow: Sendable {
         let stream: JSONMember? = ignoresStreams ? nil : member(options.streamColumn, "stream")
         let topic: JSONMember? = member(options.topicColumn, "topic")
         if hasScopes == nil {
+            cells.hasSince = member(nil, "since") != nil
             let named: [JSONMember] = [stream, topic].compactMap { $0 }
             let hasNames: Bool = named.allSatisfy { ColumnContent.isName($0.value.string ?? "") }
             let isChosen: Bool = options.streamColumn != nil || options.topicColumn != nil
@@ -217,7 +218,6 @@ struct JSONRow: Sendable {
                 if !isIgnored { states.scopeNotes.doubt = options.unreadScopes(named.map(\.name)) }
                 return
             }
-            cells.hasSince = member(nil, "since") != nil
             if options.namesTopics, topic == nil, let name = options.topicColumn {
                 states.scopeNotes.warnings.append(
                     "the first row has no member `\(name)`; such rows stop their whole stream"

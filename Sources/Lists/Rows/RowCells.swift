@@ -265,9 +265,10 @@ struct PeopleReader: Sendable {
             inferredBlocks.add(line: line)
         }
         if reason == nil, isJudged, states.options.reason ?? .imported == .imported {
-            if states.options.isForEssentialStream, states.isStopped(inColumnOf: .unsubscribe) {
+            // Any other stop in the row may be a deliberate block, which an unsubscribe is not.
+            if states.options.isForEssentialStream, Set(states.reasonsOfStops) == [.unsubscribe] {
                 reason = .unsubscribe
-            } else if states.options.isForAllMail, states.isStopped(inColumnOf: .manual) {
+            } else if states.options.isForAllMail, states.reasonsOfStops.contains(.manual) {
                 inferredBlocks.add(line: line)
             }
         }

@@ -16,7 +16,8 @@ extension ListStates {
             let seen: StateColumn.Findings = columns[column].findings
             let isUnread: Bool = columns[column].role.kind == .unfamiliar && seen.hasStopWord
             let isBox: Bool = columns[column].role.kind == .allowsIfYes && seen.hasAllow
-            guard isUnread || isBox && hasEmptyCell(column) else { return false }
+            guard isUnread || isBox && hasEmptyCell(column) || hasIgnoredOptOut(column: column)
+            else { return false }
         }
         return !isChosen && isAmbiguous(column: column)
             || refusesDoubts && isDoubtful(column: column)

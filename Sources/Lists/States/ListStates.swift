@@ -96,7 +96,7 @@ struct ListStates: Sendable {
         var column: StateColumn = StateColumn(name: name, field: field, role: role)
         column.wanted = wanted.map { $0.lowercased() }
         column.isPresent = isPresent
-        if options.isAudience, role.isActivity || role.isAttribute { column.role.optOutSign = nil }
+        if options.isAudience, role.isActivity { column.role.optOutSign = nil }
         if options.stream != nil { column.role.reasonOfStop = role.reason(ofStopIn: name) }
         if role.kind == .ignored || role.kind == .unfamiliar {
             if !wanted.isEmpty {
@@ -243,13 +243,10 @@ struct ListStates: Sendable {
         }
     }
 
-    /// Whether the row that was judged last is stopped by a column whose name gives this reason.
-    func isStopped(inColumnOf reason: Reason) -> Bool {
-        cells.contains { cell in
-            let column: StateColumn = columns[cell.column]
-            return column.role.reasonOfStop == reason
-                && (stops(cell) || column.values[cell.value].isMatch)
-        }
+    /// The reasons that the names of columns give for stopping the row that was judged last.
+    var reasonsOfStops: [Reason?] {
+        cells.filter { stops($0) || columns[$0.column].values[$0.value].isMatch }
+            .map { columns[$0.column].role.reasonOfStop }
     }
 
     /// The mail server's status of the row that was judged last, if a column has one.

@@ -361,7 +361,7 @@ def test_check_file_takes_attributes_from_columns(four: Cluster, tmp_path: Path)
                   "country=FR", "--into", out)
     assert again.returncode == 0 and not (out / "by-rule.csv").exists(), again
     (tmp_path / "twice.csv").write_text(
-        "email,country\nann@example.com,FR\nbo@example.com,FR\nAnn@example.com,DE\n")
+        "email,country\nann@example.com,FR\nbo@example.com,FR\nAnn@example.com,DE\u00a0\n")
     done = check("twice.csv", "--attribute-column", "country", "--into", out)
     assert (out / "may-send.txt").read_text() == "bo@example.com\n"
     assert "left out of may-send.txt: 1" in done.stderr
@@ -667,7 +667,8 @@ def test_a_batch_that_outlasts_the_staleness_bound(
         for node in frozen:
             eventually(lambda node=node: ask(node, key, people[:1]) == [ALLOW], "the rule")
             batches += [pool.submit(send, node) for send in (over_http, over_resp)]
-            eventually(lambda node=node: have_begun(node) or batches[-1].done(), "both batches")
+            eventually(lambda node=node: have_begun(node) or batches[-1].done(), "both batches",
+                       every=0.01)
             node.pause()
         Api(cluster.node).suppress(people[0])
         outlast(5.5)

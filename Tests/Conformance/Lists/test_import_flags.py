@@ -140,6 +140,20 @@ def test_an_activity_is_no_opt_out(cluster: Cluster, column: str, code: int) -> 
     run(cluster, "check", "--file", "-", *NEWS, "--strict", code=64, stdin=text)
 
 
+def test_a_possible_opt_out_is_refused_as_an_attribute(cluster: Cluster) -> None:
+    text = f"email,no_marketing_copenhagen\n{address()},true\n{address()},false\n"
+    run(cluster, "check", "--file", "-", *NEWS, "--attribute-column", "no_marketing_copenhagen",
+        code=64, stdin=text)
+
+
+@pytest.mark.parametrize("template", ["email,since\n{},2026-03-01\n",
+                                      '{{"email":"{}","since":"2026-03-01"}}\n'])
+def test_an_export_without_scopes_warns_of_its_times(cluster: Cluster, template: str) -> None:
+    done = run(cluster, "import", "-", *NEWS, "--skip-resubscribed",
+               stdin=template.format(address()))
+    assert "only the time of the first opt-out" in done.stderr
+
+
 def test_an_opt_out_that_was_repeated_after_a_consent(fresh: Callable[..., Cluster]) -> None:
     """The recipient signs up at the new cluster, and then clicks an old link again."""
     old, new = fresh(name="old"), fresh(name="new")
