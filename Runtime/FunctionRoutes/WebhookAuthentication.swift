@@ -147,7 +147,7 @@ extension FunctionService {
                 let names: [String] = [tenant, other].map {
                     String(decoding: $0.name, as: UTF8.self)
                 }
-                throw ambiguous(name, "\(secret) fits both \(names[0]) and \(names[1])")
+                throw ambiguous(name, trial, "\(secret) fits both \(names[0]) and \(names[1])")
             }
             return FunctionCaller(tenant: tenant, sender: Sender(service: secret, of: tenant.id))
         }
@@ -197,13 +197,10 @@ extension FunctionService {
                 "The signing certificate is not stored yet; see `quell fn logs`. Send it again."
             )
         }
-        let unauthorized: Refused = .noProof(functions.proofs(name))
         if let trial = trials.first(where: { $0.isPartial && $0.signature.isFresh }) {
             let cause: String =
                 "more than \(trial.tenants.count) tenants have set \(trial.signature.secret)"
-            let doubt: Refused = ambiguous(name, cause)
-            // Amazon SNS sends its Basic credentials only after a 401.
-            return trial.proof.isAmazons ? unauthorized : doubt
+            return ambiguous(name, trial, cause)
         }
         for signature in trials.map(\.signature) {
             functions.note(
@@ -212,16 +209,18 @@ extension FunctionService {
                     + (signature.advice.isEmpty ? "" : "; \(signature.advice)")
             )
         }
-        // For the same reason, a first request of Amazon SNS is no failure.
+        // A first request of Amazon SNS is no failure: it expects a 401.
         let isSigned: Bool = unset.contains { !$0.signingHeaders.isEmpty && !$0.isAmazons }
         if isSigned || !trials.isEmpty { functions.count(name, 1, as: .refused) }
-        return unauthorized
+        return .noProof(functions.proofs(name))
     }
 
     /// Logs and counts a request whose tenant is in doubt, and raises the finding.
-    private func ambiguous(_ name: [UInt8], _ cause: String) -> Refused {
+    private func ambiguous(_ name: [UInt8], _ trial: SignatureTrial, _ cause: String) -> Refused {
         noteRefusal(name, "\(cause); add ?tenant=NAME to the webhook URL")
         functions.noteAmbiguousTenant(name, atNanos: worker.now().bootNanos)
+        // Amazon SNS sends its Basic credentials, which name the tenant, only after a 401.
+        if trial.proof.isAmazons { return .noProof(functions.proofs(name)) }
         var refused: Refused = Refused(
             .unavailable,
             "The signature does not identify one tenant. Add `?tenant=NAME` to the webhook URL."

@@ -128,4 +128,4 @@ def test_amazon_sns(platform: Platform, tmp_path: Path) -> None:
     platform.store("SNS_TOPIC", [signer.topic])
     platform.expect(signer, 200, platform.tenants[:1])
     platform.store("SNS_TOPIC", [signer.topic, f"{topics[1]} {signer.topic}"])
-    platform.expect(signer, 503, [])
+    assert platform.expect(signer, 401, []).header("WWW-Authenticate").startswith("Basic")
