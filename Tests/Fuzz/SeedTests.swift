@@ -31,8 +31,10 @@ import Testing
             [0x80] + [UInt8](repeating: 0, count: 7), [UInt8](repeating: 0, count: 8),
             [UInt8](repeating: 0xFF, count: 4), [0xFF, 0xFF],
         ]
+        // Every position takes minutes in the quick build, so only CI tries them all.
+        let step: Int = ProcessInfo.processInfo.environment["QUELL_STRICT"] == nil ? 7 : 1
         for seed in try seeds(of: target) {
-            for at in seed.bytes.indices {
+            for at in stride(from: 0, to: seed.bytes.count, by: step) {
                 for end in ends where at + end.count <= seed.bytes.count {
                     var bytes = seed.bytes
                     bytes.replaceSubrange(at..<at + end.count, with: end)

@@ -61,7 +61,9 @@ struct VerbTests {
 
     @Test("the version names the formats")
     func version() {
-        let text = Quell.configuration.version
+        let whole: String = Quell.configuration.version
+        #expect(whole.hasSuffix(" - quick build, not for production or benchmarks"))
+        let text: Substring = whole.split(separator: " - ")[0]
         #expect(
             text.wholeMatch(of: /quell \S+ \(commit \S+, disk \d+, wire \d+, abi \d+\)/) != nil,
             "\(text)"

@@ -38,4 +38,5 @@ def assert_no_secrets(cluster: Cluster) -> None:
     done = subprocess.run(
         ["grep", "-saoHFf", "-", *paths], input=b"\n".join(patterns), capture_output=True,
         env={**os.environ, "LC_ALL": "C"}, timeout=DEADLINE, check=False)
-    assert not done.stdout and not done.stderr, done.stdout or done.stderr
+    assert not done.stdout, done.stdout
+    assert done.returncode in (1, 2) and not done.stderr, done.stderr
