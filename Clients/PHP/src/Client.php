@@ -109,7 +109,7 @@ final class Client
     {
         $fields = ['address' => self::bare($address), 'stream' => $stream];
         $query = http_build_query($fields, '', '&', PHP_QUERY_RFC3986);
-        return $this->requestPreferences("/v1/preferences?$query", []);
+        return $this->requestPreferences('GET', "/v1/preferences?$query", []);
     }
 
     /**
@@ -132,7 +132,7 @@ final class Client
     ): array {
         $body = compact('stream', 'version', 'evidence', 'lift', 'ref')
             + ['address' => self::bare($address), 'topics' => (object) $topics];
-        return $this->requestPreferences('/v1/preferences', $body);
+        return $this->requestPreferences('PUT', '/v1/preferences', $body);
     }
 
     /**
@@ -158,14 +158,8 @@ final class Client
     /** Created on first use, so that a missing variable cannot stop mail in observe mode. */
     private function nodes(): Nodes
     {
-        return $this->sharedNodes ??= $this->connect(HttpNodes::class);
-    }
-
-    /** @param class-string<HttpNodes|PreferenceNodes> $class */
-    private function connect(string $class): Nodes
-    {
         $variable = fn (string $name): string => (string) ($_ENV[$name] ?? getenv($name));
-        return $this->nodes instanceof Nodes ? $this->nodes : new $class(
+        return $this->sharedNodes ??= $this->nodes instanceof Nodes ? $this->nodes : new HttpNodes(
             implode(' ', (array) ($this->nodes ?? $variable('QUELL_NODES'))),
             trim($this->key ?? $variable('QUELL_KEY')),
             $this->curlOptions,
@@ -176,13 +170,13 @@ final class Client
      * @param array<string, mixed> $body
      * @return array<string, mixed> The response, with its topics by name.
      */
-    private function requestPreferences(string $path, array $body): array
+    private function requestPreferences(string $method, string $path, array $body): array
     {
         $read = fn (array $state): array
             => isset($state['version']) && is_array($state['topics'] ?? null)
                 ? ['topics' => array_column($state['topics'], null, 'name')] + $state
                 : throw new Unavailable('the response has no preferences');
-        return $this->connect(PreferenceNodes::class)->post($path, $body, $this->deadline, $read);
+        return $this->nodes()->post($path, $body, $this->deadline, $read, method: $method);
     }
 
     /** An empty address replaces text that would fail the whole request, and is invalid too. */

@@ -61,6 +61,7 @@ final class Fake implements Nodes
         float $seconds,
         \Closure $read,
         string $id = '',
+        string $method = 'POST',
     ): mixed {
         if ($this->isDown) {
             throw new Unavailable('the fake is down');

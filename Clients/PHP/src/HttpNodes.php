@@ -43,6 +43,7 @@ final class HttpNodes implements Nodes
         float $seconds,
         \Closure $read,
         string $id = '',
+        string $method = 'POST',
     ): mixed {
         $start = self::now();
         $json = json_encode(array_filter($body, fn ($one) => $one !== null), JSON_THROW_ON_ERROR);
@@ -51,12 +52,12 @@ final class HttpNodes implements Nodes
         $rests = fn (string $url): bool => $this->restingUntil[$url] > $start;
         usort($urls, fn ($a, $b) => $rests($a) <=> $rests($b));
         $request = fn (string $url): \CurlHandle
-            => $this->request(rtrim($url, '/') . $path, $json, $id, $start + $seconds);
+            => $this->request($method, rtrim($url, '/') . $path, $json, $id, $start + $seconds);
         [$causes, $refused, $codes] = [[], false, []];
         // Even the last node gets two such fractions of the time.
         foreach ($this->race($urls, $request, $seconds / (count($urls) + 1)) as $url => $curl) {
             try {
-                $result = $read(self::response($curl));
+                $result = $read(self::response($curl, $method));
                 $this->stalledUntil = 0;
                 return $result;
             } catch (Refused $error) {
@@ -128,12 +129,20 @@ final class HttpNodes implements Nodes
         }
     }
 
-    private function request(string $url, string $json, string $id, float $deadline): \CurlHandle
-    {
+    private function request(
+        string $method,
+        string $url,
+        string $json,
+        string $id,
+        float $deadline,
+    ): \CurlHandle {
         $curl = curl_init();
+        if ($method !== 'GET') {
+            curl_setopt($curl, CURLOPT_POSTFIELDS, $json);
+        }
         curl_setopt_array($curl, [
             CURLOPT_URL => $url,
-            CURLOPT_POSTFIELDS => $json,
+            CURLOPT_CUSTOMREQUEST => $method,
             CURLOPT_RETURNTRANSFER => true,
             CURLOPT_TIMEOUT_MS => max(1, (int) (($deadline - self::now()) * 1000)),
             CURLOPT_HTTPHEADER => [
@@ -145,7 +154,7 @@ final class HttpNodes implements Nodes
     }
 
     /** @return array<mixed> */
-    private static function response(\CurlHandle $curl): array
+    private static function response(\CurlHandle $curl, string $method): array
     {
         if (curl_errno($curl) !== CURLE_OK) {
             throw new Unavailable(curl_error($curl), curl_errno($curl));
@@ -160,8 +169,12 @@ final class HttpNodes implements Nodes
         if ($status >= 500 || $status === 408 || $status === 429) {
             throw new Unavailable($cause);
         }
-        // Only a node's problem document is a refusal. A proxy's 404 says nothing of the request.
-        throw is_string($detail)
-            ? new Refused($cause) : new Unavailable($cause, Unavailable::REJECTED);
+        // Ends the request: a node that lacks the newer opt-out would report a sign-up.
+        if ($status === 409 && is_string($detail) && $method === 'PUT') {
+            throw new Conflict($cause);
+        }
+        // A 404 without a node's problem document comes from a proxy that has no route.
+        throw $status === 404 && !is_string($detail)
+            ? new Unavailable($cause, Unavailable::REJECTED) : new Refused($cause);
     }
 }

@@ -20,6 +20,7 @@ interface Nodes
         float $seconds,
         \Closure $read,
         string $id = '',
+        string $method = 'POST',
     ): mixed;
 
     /** True for a few seconds after a request has timed out. */

@@ -8,7 +8,7 @@ namespace Quell;
 final class Unavailable extends \RuntimeException
 {
     /**
-     * The code if a proxy or only some nodes rejected the request, for example with 404. Mail then
+     * The code if a proxy responded with 404, or only some nodes refused the request. Mail then
      * never fails open, because a wrong URL or key would turn the checks off for good.
      */
     public const REJECTED = -1;

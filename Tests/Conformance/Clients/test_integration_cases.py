@@ -354,3 +354,13 @@ def test_failover(own: Cluster, client: str, tmp_path: Path) -> None:
     wrong = [(title, outcome) for title, outcome in zip(FAILOVERS, found, strict=True)
              if outcome not in [instead.get(one, one) for one in FAILOVERS[title].outcomes]]
     assert not wrong, str(wrong)
+
+
+@pytest.mark.parametrize("framework", FRAMEWORKS)
+def test_only_a_proxys_404_is_retried(own: Cluster, framework: str) -> None:
+    """Ruby and PHP report a proxy's other pages as errors, which applications rescue."""
+    with Application(framework) as application:
+        for status in (301, 401, 403, 404, 413):
+            with Pretender(lambda _, status=status: reply(b"<html>", f"{status} No")) as proxy:
+                outcome = fail_over_in(application, own, ([proxy.url], DEADLINE, address()))
+            assert outcome == ("retried" if status == 404 else "refused"), status

@@ -4,7 +4,6 @@ require "securerandom"
 require_relative "errors"
 require_relative "answer"
 require_relative "nodes"
-require_relative "preference_nodes"
 
 # The client for the Quell opt-out service. Bundler loads this file.
 module Quell
@@ -23,7 +22,6 @@ module Quell
     def initialize(nodes: ENV.fetch("QUELL_NODES", nil), key: ENV.fetch("QUELL_KEY", nil),
                    deadline: 5, fresh_for: 60, tls: {})
       @nodes = nodes.respond_to?(:post) ? nodes : Nodes.new(nodes, key, tls)
-      @preference_nodes = nodes.respond_to?(:post) ? nodes : PreferenceNodes.new(nodes, key, tls)
       @deadline = deadline
       @fresh_for = fresh_for
     end
@@ -57,14 +55,14 @@ module Quell
     # Which topics of a stream the recipient gets, and the `version` that `set_preferences` needs.
     def preferences(address, stream:)
       query = URI.encode_www_form(address: bare(address), stream:).gsub("+", "%20")
-      request_preferences("/v1/preferences?#{query}", {})
+      request_preferences("GET", "/v1/preferences?#{query}", {})
     end
 
     # Turns topics on or off, and returns the new state, in which a topic may still be stopped.
     # Raises Conflict if the recipient has opted out since `version`.
     def set_preferences(address, stream:, topics:, version: nil, evidence: nil, lift: nil, ref: nil)
       body = { address: bare(address), stream:, topics:, version:, evidence:, lift:, ref: }
-      request_preferences("/v1/preferences", body)
+      request_preferences("PUT", "/v1/preferences", body)
     end
 
     # Has Quell count what enforcement would do.
@@ -89,13 +87,12 @@ module Quell
       text[NAME_AND_ADDRESS, 1] || text
     end
 
-    def request_preferences(path, body)
-      state = @preference_nodes.post(path, body, @deadline) do |response|
-        next response if response in { version: String, topics: Array } | { conflict: String }
+    def request_preferences(method, path, body)
+      @nodes.post(path, body, @deadline, method:) do |response|
+        next response if response in { version: String, topics: Array }
 
         raise Unavailable, "the response has no preferences"
       end
-      state[:conflict] ? raise(Conflict, "status 409 #{state[:conflict]}") : state
     end
 
     def decide(path, addresses, refs, question, deadline)

@@ -13,7 +13,7 @@ module Quell
   # No node carried out the request before the deadline.
   class Unavailable < Error; end
 
-  # A proxy or only some nodes rejected the request, for example with 404. A retry can succeed, but
+  # A proxy responded with 404, or only some nodes refused the request. A retry can succeed, but
   # mail never fails open, because a wrong URL or key would turn the checks off for good.
   class Rejected < Unavailable; end
 

@@ -31,7 +31,7 @@ module Quell
 
     def stalled? = false
 
-    def post(path, body, _seconds, _headers = {})
+    def post(path, body, _seconds, _headers = {}, **)
       raise Unavailable, "the fake is down" if down
       return yield({ outcomes: [] }) if path == "/v1/observe"
       return yield change_preferences(body) if path == "/v1/preferences"
@@ -106,10 +106,10 @@ module Quell
                              .map { |topics| topics.map { scope_of(stream, _1.to_s) } }
       conflict = turn_on(address, on, body) if on.any?
       off.each { |scope| store(address, scope, {}) }
-      conflict || preferences(address, stream)
+      conflict ? raise(conflict) : preferences(address, stream)
     end
 
-    # Returns the response for a conflict, or nil.
+    # Returns a Conflict, or nil.
     def turn_on(address, scopes, body)
       seen = body[:version].to_s.dup.delete_prefix!("#{address.downcase} #{body[:stream]} ")
       unless seen && body[:evidence]&.any?
@@ -120,7 +120,7 @@ module Quell
       found = scopes.to_h { |one| [one, stopping(address, one).select { reasons.include?(_1[2]) }] }
       newer = @records.drop(seen.to_i)
       if found.values.flatten(1).any? { _1[2] == "erasure" || newer.include?(_1) }
-        return { conflict: "The recipient has opted out since `version`, or was erased." }
+        return Conflict.new("The recipient has opted out since `version`, or was erased.")
       end
 
       found.each { |scope, records| records.each { _1.last << scope } }

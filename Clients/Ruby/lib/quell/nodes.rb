@@ -30,10 +30,12 @@ module Quell
     end
 
     # Returns what the block makes of a response. If it raises Unavailable, the next node is tried.
-    def post(path, body, seconds, headers = {})
-      json = JSON.generate(body.compact)
+    def post(path, body, seconds, headers = {}, method: "POST")
+      json = JSON.generate(body.compact) unless method == "GET"
       urls = @urls.shuffle.partition { |url| @resting_until[url] < now }.flatten
-      race = Race.new(urls, seconds) { |url| attempt { exchange(url, path, json, headers) } }
+      race = Race.new(urls, seconds) do |url|
+        attempt { exchange(url, method, path, json, headers) }
+      end
       failures = {}
       race.each do |url, response|
         result = response.is_a?(Exception) ? response : attempt { yield response }
@@ -41,6 +43,9 @@ module Quell
           @stalled_until = 0
           return result
         end
+        # Another node may lack the newer opt-out, and report that the recipient has signed up.
+        raise result if result.is_a?(Conflict)
+
         failures[url] = result
         rest(url) unless result.is_a?(Refused)
       end
@@ -80,10 +85,10 @@ module Quell
       (refused || errors.any?(Rejected) ? Rejected : Unavailable).new(text)
     end
 
-    def exchange(url, path, json, headers)
+    def exchange(url, method, path, json, headers)
       options = { use_ssl: url.scheme == "https", **@tls }
       response = Net::HTTP.start(url.hostname, url.port, nil, **options) do |to|
-        to.post(url.path + path, json, @headers.merge(headers))
+        to.send_request(method, url.path + path, json, @headers.merge(headers))
       end
       status = response.code.to_i
       return JSON.parse(response.body, symbolize_names: true) if status == 200
@@ -91,9 +96,10 @@ module Quell
       cause = detail(response.body)
       text = "status #{status} #{cause}".strip
       raise Unavailable, text if status >= 500 || [408, 429].include?(status)
+      raise Conflict, text if status == 409 && cause && method == "PUT"
 
-      # Only a node's problem document is a refusal. A proxy's 404 page says nothing of the request.
-      raise cause ? Refused : Rejected, text
+      # A 404 without a node's problem document comes from a proxy that has no route.
+      raise(status == 404 && !cause ? Rejected : Refused, text)
     end
 
     def detail(body)
