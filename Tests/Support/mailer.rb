@@ -83,6 +83,18 @@ class DailyJob < ActiveJob::Base
   end
 end
 
+# Queues its next run even though its other work fails.
+class FailingDailyJob < ActiveJob::Base
+  discard_on KeyError
+
+  def perform(mail)
+    ShopMailer.letter(mail).deliver_now
+    mail.fetch("report")
+  ensure
+    enqueue(wait: 86_400)
+  end
+end
+
 # Each public method is a command.
 class Commands
   def configure(port, client, settings)

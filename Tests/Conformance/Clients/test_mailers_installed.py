@@ -128,8 +128,9 @@ def test_the_rails_guide(own: Cluster, clone: Path, tmp_path: Path) -> None:
     run(*add.replace("URL", f"file://{clone}").split(), cwd=tmp_path, env=env)
     printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"RAILS_ENV": "production"})
     assert printed.split()[2:] == ["suppressed", "sent", "suppressed", "1"]
-    # In development the fake decides, which needs no key and has no record of Bob.
+    # In development the fake decides only without a key. It has no record of Bob.
     write(tmp_path, {"app.rb": RAILS % ("", fake)})
+    assert run("ruby", "app.rb", cwd=tmp_path, env=env).split()[0] == "suppressed"
     printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"QUELL_KEY": ""})
     assert printed.split() == ["sent", "sent", "suppressed", "1"]
 

@@ -157,6 +157,8 @@ def test_only_a_receipt_may_have_unchecked_recipients(
         app: Application, own: Cluster, sink: Sink, field: str) -> None:
     headers = {field: UNCHECKED[field]}
     assert f"cannot check the recipients in {field}" in app.send(ANN, headers=headers)["error"]
+    linked = app.send(ANN, headers=headers, text=LINK, **RECEIPT)
+    assert f"cannot check the recipients in {field}" in (linked["error"] or "")
     assert app.send(BOB, headers=headers, **RECEIPT)["value"] == {BOB: "sent"}
     app.configure(own, sink, mode="observe")
     app.send(BOB, headers=headers, **RECEIPT)
@@ -181,8 +183,9 @@ def test_a_continued_job_repeats_no_copy(app: Application, sink: Sink) -> None:
     assert sink.recipients[3:] == [ANN, BOB, CY]
 
 
-def test_a_job_that_queues_itself_starts_anew(app: Application, sink: Sink) -> None:
-    app.do("start", "DailyJob", mail(ANN))
+@pytest.mark.parametrize("job", ["DailyJob", "FailingDailyJob"])
+def test_a_job_that_queues_itself_starts_anew(app: Application, sink: Sink, job: str) -> None:
+    app.do("start", job, mail(ANN))
     assert [app.do("work"), app.do("work")] == [1, 1] and sink.recipients == [ANN, ANN]
 
 

@@ -25,20 +25,28 @@ module Quell
         super
       end
 
+      # A running job that queues itself starts anew, as a daily reminder does, even in `rescue`.
+      # Only a continuation resumes, because its data also keeps its completed steps.
+      def enqueue(*)
+        @quell_starts_anew = !quell_continuable?
+        super
+      ensure
+        @quell_starts_anew = false
+      end
+
       private
 
-      # A continuation queues the job again while it handles an error or an interruption. A running
-      # job that queues itself at any other time starts anew, as a daily reminder does.
+      # Whether the running job is being saved because of an error or an interruption.
       def quell_resuming?
-        @quell_progress && $ERROR_INFO && !$ERROR_INFO.equal?(@quell_outer_error)
+        return false if !@quell_progress || @quell_starts_anew
+
+        $ERROR_INFO && !$ERROR_INFO.equal?(@quell_outer_error)
       end
+
+      def quell_continuable? = defined?(ActiveJob::Continuable) && is_a?(ActiveJob::Continuable)
 
       # The number of steps that a job with ActiveJob::Continuable has completed.
-      def quell_step
-        return 0 unless defined?(ActiveJob::Continuable) && is_a?(ActiveJob::Continuable)
-
-        continuation.to_h["completed"].to_a.size
-      end
+      def quell_step = quell_continuable? ? continuation.to_h["completed"].to_a.size : 0
 
       def quell_track(&block)
         delivery_job = self.class.ancestors.map(&:to_s).intersect?(DELIVERY_JOBS)

@@ -33,11 +33,11 @@ module Quell
         self
       end
 
-      # Such recipients would get marketing mail after opting out, with another person's link.
+      # Such recipients would get marketing mail after opting out, or another person's link.
       # The block returns whether the stream's class is marketing.
       def refuse_unchecked_recipients
         field = @fields.unchecked_recipients
-        return unless field && yield
+        return unless field && (copies.needs_link? || yield)
 
         raise InvalidMessage.new("recipients",
                                  "cannot check the recipients in #{field}; use To, Cc or Bcc")
