@@ -16,7 +16,7 @@ from api import Api
 from chroot import ENTER
 from cluster import BINARY, DEADLINE, ROOT, Cluster, address, eventually
 from installing import run
-from mailers import LINK, outage, write
+from mailers import LINK, blocks, outage, write
 from milter import parsed
 from pretender import Pretender, reply, results
 from sending import CountingProxy, Sink, sending_cluster
@@ -155,6 +155,14 @@ def test_mail_jobs_have_retries_unless_the_application_sets_some(shop: Shop, own
     assert shop.recipients == [ANN, ANN, BOB]
 
 
+def test_another_worker_command_keeps_its_tries(shop: Shop) -> None:
+    """Vapor's and RabbitMQ's commands extend Laravel's. A Letter fails, as it has no stream."""
+    assert shop.php(f"""$worker = app(Illuminate\\Queue\\Console\\WorkCommand::class);
+        Artisan::registerCommand((clone $worker)->setName('other:work'));
+        Mail::to('{ANN}')->queue(new Letter());
+        work('--tries=2', 'other:work'); work('--tries=2', 'other:work');""") == ["[0]", "[]"]
+
+
 def test_a_postponed_job_waits_until_not_before(shop: Shop) -> None:
     later = {"decision": "deny", "not_before": "2099-01-01T00:00:00.000Z"}
     with Pretender(lambda asked: reply(results(asked, **later))) as node:
@@ -182,6 +190,50 @@ def test_each_mailer_checks_a_newsletter_once(
     for mail in shop.mails if mode == "enforce" else []:
         message = parsed(mail.content)
         assert f"<{message.get_content().strip()}>" in message["List-Unsubscribe"]
+
+
+@pytest.mark.parametrize("settings", ["quell mailer", "both"])
+def test_a_quell_mailer_enforces_inside_another_mailer(shop: Shop, settings: str) -> None:
+    shop.quell["mode"] = "observe"
+    shop.add_quell_mailer(is_alone=settings != "both")
+    shop.mailers.update(
+        strict=shop.quell | {"mode": "enforce"}, watching=shop.quell | {"mailer": "strict"},
+        spare={"transport": "failover", "mailers": ["strict", "second"]},
+        rotating={"transport": "roundrobin", "mailers": ["spare"]})
+    names = ["watching", "spare", "rotating"]
+    assert shop.php("".join(f"attempt('{name}', new Newsletter(), '{ANN}', '{LEA}');"
+                            for name in names)) == ["none"] * 3
+    assert shop.recipients == [ANN] * 3
+
+
+def test_a_failover_keeps_a_quell_mailers_return_path(shop: Shop, own: Cluster) -> None:
+    shop.add_quell_mailer()
+    assert shop.php(f"attempt('around', new Newsletter(), '{ANN}', '{LEA}');") == ["none"]
+    mail, = shop.mails
+    assert mail.sender == Api(own.node).prepare([ANN])[0]["return_path"]
+    assert parsed(mail.content)["To"] == f"{ANN}, {LEA}"
+
+
+def test_beside_a_quell_mailer_transports_keep_their_class(shop: Shop) -> None:
+    shop.add_quell_mailer()
+    assert shop.php(f"""foreach (['second', 'failover', 'around', 'quell'] as $name) {{
+            echo class_basename(Mail::mailer($name)->getSymfonyTransport()), "\\n";
+        }}
+        Mail::mailer('second')->setSymfonyTransport(Mail::mailer('second')->getSymfonyTransport());
+        attempt('second', new Newsletter(), '{ANN}', '{LEA}');""") == [
+            "EsmtpTransport", "FailoverTransport", "FailoverTransport", "QuellTransport", "none"]
+    assert shop.recipients == [ANN]
+
+
+@pytest.mark.parametrize(("broken", "error"), [
+    ({"key": "wrong"}, "Refused"), ({"classify": "array_keys"}, "Error")], ids=["key", "classify"])
+def test_beside_a_broken_quell_mailer_only_known_marketing_mail_stops(
+        shop: Shop, broken: dict[str, str], error: str) -> None:
+    shop.quell.update(broken)
+    shop.add_quell_mailer()
+    receipt, newsletter = shop.php(f"""attempt('second', new Receipt(), '{ANN}');
+        attempt('second', new Newsletter(), '{LEA}');""")
+    assert receipt == "none" and newsletter.endswith(error) and shop.recipients == [ANN]
 
 
 def test_the_settings_for_all_mailers_apply_to_all_mail(shop: Shop) -> None:
@@ -246,3 +298,12 @@ def test_the_fake_needs_no_node(shop: Shop) -> None:
         app(Quell\\Fake::class)->click($sent[0]->getOriginalMessage()->getHtmlBody());
         attempt('smtp', new Offer(), '{ANN}', '{BOB}');""") == ["none", "none"]
     assert shop.recipients == [BOB]
+    assert shop.log.count("Quell checks no real opt-outs") == 1
+
+
+def test_the_guide_uses_no_fake_on_a_server_with_a_key(shop: Shop) -> None:
+    cases = [("local", "key"), ("local", ""), ("testing", "key"), ("production", "")]
+    assert shop.php("".join(
+        f"""[$_SERVER['APP_ENV'], $_SERVER['QUELL_KEY']] = ['{name}', '{key}'];
+        echo (int) [{blocks("php.md", "php")[0]}]['quell']['fake'];"""
+        for name, key in cases)) == ["0110"]

@@ -106,10 +106,10 @@ function notify(string $to): void
 }
 
 /** Runs each job once, whatever its pause, and prints the pauses of those that remain. */
-function work(string $options = ''): void
+function work(string $options = '', string $command = 'queue:work'): void
 {
     $count = DB::table('jobs')->update(['available_at' => 0, 'reserved_at' => null]);
-    $count && Artisan::call("queue:work --max-jobs=$count $options");
+    $count && Artisan::call("$command --max-jobs=$count $options");
     echo DB::table('jobs')->selectRaw('available_at - created_at AS pause')->pluck('pause'), "\n";
 }
 
@@ -140,7 +140,7 @@ $app->make(Contracts\Console\Kernel::class)->bootstrap();
 DB::unprepared('CREATE TABLE IF NOT EXISTS jobs (id INTEGER PRIMARY KEY AUTOINCREMENT, queue,
     payload, attempts, reserved_at, available_at, created_at)');
 try {
-    eval('use Illuminate\Support\Facades\{DB, Mail};' . $argv[2]);
+    eval('use Illuminate\Support\Facades\{Artisan, DB, Mail};' . $argv[2]);
 } catch (Throwable $error) {
     fwrite(STDERR, "$error");
     exit(1);

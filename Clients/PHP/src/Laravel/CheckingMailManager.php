@@ -4,7 +4,9 @@ declare(strict_types=1);
 
 namespace Quell\Laravel;
 
+use Illuminate\Mail\Mailer;
 use Illuminate\Mail\MailManager;
+use Quell\Mailer\QuellTransport;
 use Symfony\Component\Mailer\Transport\TransportInterface;
 
 /** @internal Wraps every transport that Laravel creates, including those of on-demand mailers. */
@@ -19,7 +21,20 @@ final class CheckingMailManager extends MailManager
     /** @param array<string, mixed> $config */
     public function createSymfonyTransport(array $config): TransportInterface
     {
-        return $this->transports->forAnyMailer(parent::createSymfonyTransport($config));
+        $transport = parent::createSymfonyTransport($config);
+        return $this->transports->forAnyMailer($transport, $this->usesQuellMailer($config));
+    }
+
+    /** @param array<string, mixed> $config */
+    public function build($config): Mailer
+    {
+        return self::withConfiguredTransport(parent::build($config));
+    }
+
+    /** @param string $name */
+    protected function resolve($name): Mailer
+    {
+        return self::withConfiguredTransport(parent::resolve($name));
     }
 
     /**
@@ -34,5 +49,23 @@ final class CheckingMailManager extends MailManager
             $config = $this->getConfig($config['mailer']);
         }
         parent::setGlobalAddress($mailer, $config, $type);
+    }
+
+    private static function withConfiguredTransport(Mailer $mailer): Mailer
+    {
+        $transport = $mailer->getSymfonyTransport();
+        return $transport instanceof QuellTransport && $transport->configured() !== $transport
+            ? new OtherMailer($mailer) : $mailer;
+    }
+
+    /** @param array<string, mixed> $config */
+    private function usesQuellMailer(array $config): bool
+    {
+        $uses = fn (string $name): bool => $this->usesQuellMailer($this->getConfig($name));
+        return match ($config['transport'] ?? null) {
+            'quell' => true,
+            'failover', 'roundrobin' => (bool) array_filter($config['mailers'] ?? [], $uses),
+            default => false,
+        };
     }
 }

@@ -12,6 +12,7 @@ use Illuminate\Queue\Jobs\SqsJob;
 use Illuminate\Queue\MaxAttemptsExceededException;
 use Quell\Mailer\Delivery;
 use Quell\Mailer\NotSent;
+use Quell\Mailer\Progress;
 use Symfony\Component\Mailer\Exception\TransportExceptionInterface;
 
 /**
@@ -52,9 +53,12 @@ final class Retries
             ? [] : ['maxTries' => 0, self::FIELD => true];
     }
 
+    /** Packages add worker commands under their own names. A job may call other commands. */
     public function readWorkerOptions(CommandStarting $event): void
     {
-        if (in_array($event->command, ['queue:work', 'horizon:work'], true)) {
+        $isWorker = in_array($event->command, ['queue:work', 'horizon:work'], true)
+            || $event->input->hasParameterOption(['--tries', '--backoff', '--delay']);
+        if ($isWorker && Progress::$current === null) {
             $tries = (int) $event->input->getParameterOption('--tries', 1);
             $this->workerTries = $tries === 1 ? null : $tries;
             $backoff = $event->input->getParameterOption(['--backoff', '--delay']);

@@ -11,8 +11,10 @@ use Illuminate\Mail\Transport\LogTransport;
 use Illuminate\Support\Arr;
 use Quell\Client;
 use Quell\Fake;
+use Quell\Mailer\Coverage;
 use Quell\Mailer\QuellTransport;
 use Quell\Mailer\Settings;
+use Symfony\Component\Mailer\Transport\RoundRobinTransport;
 use Symfony\Component\Mailer\Transport\TransportInterface;
 
 /**
@@ -54,11 +56,14 @@ final class Transports
     /** @param array<string, mixed> $config */
     public function forQuellMailer(TransportInterface $transport, array $config): QuellTransport
     {
-        return $this->wrap($transport, $config, onlyMarketing: false);
+        return $this->wrap($transport, $config, Coverage::Own);
     }
 
-    public function forAnyMailer(TransportInterface $transport): TransportInterface
-    {
+    /** A failover that uses a `quell` mailer leaves the check to its members' own settings. */
+    public function forAnyMailer(
+        TransportInterface $transport,
+        bool $usesQuellMailer,
+    ): TransportInterface {
         if (config('mail.mailers.quell.unclassified') && !config('mail.mailers.quell.transport')) {
             throw new \InvalidArgumentException('put `quell` beside `mailers` in config/mail.php');
         }
@@ -66,15 +71,16 @@ final class Transports
         if ($config === null || $transport instanceof QuellTransport) {
             return $transport;
         }
+        $coverage = $usesQuellMailer ? Coverage::None : null;
         if (config('mail.quell') !== null) {
-            return $this->wrap($transport, $config, onlyMarketing: false);
+            return $this->wrap($transport, $config, $coverage ?? Coverage::Shared);
         }
-        // These deliver nothing. Tests and development use them instead of the `quell` mailer.
-        if ($transport instanceof ArrayTransport || $transport instanceof LogTransport) {
+        // Tests and development use these instead of the `quell` mailer.
+        if (self::deliversNothing($transport)) {
             return $transport;
         }
         try {
-            return $this->wrap($transport, $config, onlyMarketing: true);
+            return $this->wrap($transport, $config, $coverage ?? Coverage::Marketing);
         } catch (\InvalidArgumentException | \Error $error) {
             $this->app['log']->warning("Quell cannot check other mailers: {$error->getMessage()}");
             return $transport;
@@ -93,11 +99,16 @@ final class Transports
         }
     }
 
+    private static function deliversNothing(TransportInterface $transport): bool
+    {
+        return $transport instanceof ArrayTransport || $transport instanceof LogTransport;
+    }
+
     /** @param array<string, mixed> $config */
     private function wrap(
         TransportInterface $transport,
         array $config,
-        bool $onlyMarketing,
+        Coverage $coverage,
     ): QuellTransport {
         // Laravel's own `return_path` is an address, and Quell's is a switch.
         $address = is_array($config['return_path'] ?? null) ? ['return_path'] : [];
@@ -106,10 +117,15 @@ final class Transports
         if ($config['fake'] ?? false) {
             $this->app->singletonIf(Fake::class, fn (): Fake => $settings->fake());
             $this->app->singletonIf(Client::class, fn ($app) => $app[Fake::class]->client());
+            $isLast = !$transport instanceof QuellTransport
+                && !$transport instanceof RoundRobinTransport;
+            if ($isLast && !self::deliversNothing($transport)) {
+                $settings->warn("checks no real opt-outs for $transport, because `fake` is on");
+            }
         }
         $client = $this->app->bound(Client::class) ? $this->app[Client::class]
             : new Client($config['nodes'] ?? null, $config['key'] ?? null);
         $builders = $this->builders;
-        return new QuellTransport($transport, null, $settings, $client, $builders, $onlyMarketing);
+        return new QuellTransport($transport, null, $settings, $client, $builders, $coverage);
     }
 }

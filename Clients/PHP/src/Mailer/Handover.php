@@ -25,6 +25,7 @@ final class Handover
     private function __construct(
         private readonly array $recipients,
         public readonly ?array $origins,
+        public readonly bool $isObserved,
     ) {
     }
 
@@ -34,9 +35,14 @@ final class Handover
     }
 
     /** @param non-empty-list<string>|null $origins */
-    public static function during(Envelope $envelope, ?array $origins, \Closure $send): mixed
-    {
-        [$outer, self::$current] = [self::$current, new self($envelope->getRecipients(), $origins)];
+    public static function during(
+        Envelope $envelope,
+        ?array $origins,
+        bool $isObserved,
+        \Closure $send,
+    ): mixed {
+        $outer = self::$current;
+        self::$current = new self($envelope->getRecipients(), $origins, $isObserved);
         try {
             return $send();
         } finally {

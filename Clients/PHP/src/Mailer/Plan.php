@@ -97,7 +97,12 @@ final class Plan
         }
         $target = trim($this->message->getHeaders()->getHeaderBody(self::PREFIX . 'stream') ?? '');
         if ($target === '') {
-            [$rule, $target] = $this->configuredTarget();
+            try {
+                [$rule, $target] = $this->configuredTarget();
+            } catch (\Throwable $error) {
+                $this->settings->warn("cannot classify {$this->origins[0]}", $error);
+                [$rule, $target] = $this->listedTarget();
+            }
             if ($rule === null || $target === 'skip' || $target === 'refuse') {
                 return false;
             }
@@ -204,9 +209,12 @@ final class Plan
     private function configuredTarget(): array
     {
         $target = $this->settings->classify?->__invoke($this->message);
-        if ($target !== null) {
-            return ['callback', $target];
-        }
+        return $target !== null ? ['callback', $target] : $this->listedTarget();
+    }
+
+    /** @return array{?string, string} The same, without `classify`. */
+    private function listedTarget(): array
+    {
         foreach ($this->origins as $name) {
             if (isset($this->settings->streams[$name])) {
                 return [$name, $this->settings->streams[$name]];

@@ -25,7 +25,6 @@ final class QuellTransport implements TransportInterface
      * @param EventDispatcherInterface|null $dispatcher The one that $transport uses, if any.
      * @param \WeakMap<RawMessage, class-string>|null $builders The class that built each message.
      *     Only Laravel passes it.
-     * @param bool $onlyMarketing Whether other mail passes unchanged and unchecked.
      */
     public function __construct(
         TransportInterface $transport,
@@ -33,7 +32,7 @@ final class QuellTransport implements TransportInterface
         private readonly Settings $settings,
         private readonly Client $client = new Client(),
         private readonly ?\WeakMap $builders = null,
-        private readonly bool $onlyMarketing = false,
+        private readonly Coverage $coverage = Coverage::Own,
     ) {
         $this->wrapped = new WrappedTransport($transport, $dispatcher);
         $this->attempts = new \WeakMap();
@@ -44,13 +43,18 @@ final class QuellTransport implements TransportInterface
     public function send(RawMessage $message, ?Envelope $envelope = null): ?SentMessage
     {
         $origins = Plan::originsOf($message, $this->builders[$message] ?? null);
+        $isObserved = false;
         if ($this->builders !== null) {
             $envelope ??= Envelope::create($message);
             $outer = Handover::of($envelope);
             $origins = $outer ? $outer->origins : $origins;
+            $isObserved = $outer->isObserved ?? false;
         }
-        if ($origins === null || !$this->appliesTo($message, $envelope, $origins)) {
-            return $this->wrapped->send($message, $envelope, $origins);
+        // A mailer that observes must not turn off one inside it that was set up to enforce.
+        $isCovered = $isObserved
+            && ($this->coverage !== Coverage::Own || $this->settings->mode === 'observe');
+        if ($origins === null || $isCovered || !$this->appliesTo($message, $envelope, $origins)) {
+            return $this->wrapped->send($message, $envelope, $origins, $isObserved);
         }
         if ($this->settings->mode === 'observe') {
             return $this->sendAndObserve($message, $envelope, $origins);
@@ -67,6 +71,13 @@ final class QuellTransport implements TransportInterface
     public function statusOf(RawMessage $message): array
     {
         return $this->attempts[$message]->status ?? [];
+    }
+
+    /** @internal The application's transport, if it has not asked for this one around it. */
+    public function configured(): TransportInterface
+    {
+        return in_array($this->coverage, [Coverage::Marketing, Coverage::None], true)
+            ? $this->wrapped->transport : $this;
     }
 
     public function __toString(): string
@@ -96,7 +107,9 @@ final class QuellTransport implements TransportInterface
     private function appliesTo(RawMessage $mail, ?Envelope $to, array $origins): bool
     {
         try {
-            return !$this->onlyMarketing || $this->plan($mail, $to, $origins)->isKnownAsMarketing();
+            return $this->coverage === Coverage::Marketing
+                ? $this->plan($mail, $to, $origins)->isKnownAsMarketing()
+                : $this->coverage !== Coverage::None;
         } catch (\Throwable $error) {
             $this->settings->warn("cannot tell whether $origins[0] is marketing mail", $error);
             return false;
@@ -122,7 +135,7 @@ final class QuellTransport implements TransportInterface
         $seen = [$mail, $to];
         $sent = $this->wrapped->listen(function (MessageEvent $event) use (&$seen): void {
             $seen = [$event->getMessage(), clone $event->getEnvelope()];
-        }, fn () => $this->wrapped->send($mail, $to));
+        }, fn () => $this->wrapped->send($mail, $to, $origins, isObserved: true));
         try {
             if ($this->client->isStalled()) {
                 throw new Unavailable('the nodes have just timed out');

@@ -53,11 +53,15 @@ final class WrappedTransport
         }, fn () => $this->send(...$build((string) $this->transport)));
     }
 
-    /** @param non-empty-list<string>|null $origins Only for a message that Quell has not seen. */
-    public function send(RawMessage $mail, ?Envelope $to, ?array $origins = null): ?SentMessage
-    {
+    /** @param non-empty-list<string>|null $origins Null for a copy that Quell has checked. */
+    public function send(
+        RawMessage $mail,
+        ?Envelope $to,
+        ?array $origins = null,
+        bool $isObserved = false,
+    ): ?SentMessage {
         $send = fn (): ?SentMessage => $this->transport->send($mail, $to);
-        return $to ? Handover::during($to, $origins, $send) : $send();
+        return $to ? Handover::during($to, $origins, $isObserved, $send) : $send();
     }
 
     /** Returns the result of $run, and calls $listener for the message that $run sends. */
