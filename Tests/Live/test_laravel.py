@@ -301,9 +301,9 @@ def test_the_fake_needs_no_node(shop: Shop) -> None:
     assert shop.log.count("Quell checks no real opt-outs") == 1
 
 
-def test_the_guide_uses_no_fake_on_a_server_with_a_key(shop: Shop) -> None:
-    cases = [("local", "key"), ("local", ""), ("testing", "key"), ("production", "")]
+def test_the_guide_uses_the_fake_only_on_request(shop: Shop) -> None:
+    cases = [("local", ""), ("local", "1"), ("testing", ""), ("production", "1")]
     assert shop.php("".join(
-        f"""[$_SERVER['APP_ENV'], $_SERVER['QUELL_KEY']] = ['{name}', '{key}'];
+        f"""[$_SERVER['APP_ENV'], $_SERVER['QUELL_FAKE']] = ['{name}', '{wanted}'];
         echo (int) [{blocks("php.md", "php")[0]}]['quell']['fake'];"""
-        for name, key in cases)) == ["0110"]
+        for name, wanted in cases)) == ["0110"]

@@ -128,10 +128,12 @@ def test_the_rails_guide(own: Cluster, clone: Path, tmp_path: Path) -> None:
     run(*add.replace("URL", f"file://{clone}").split(), cwd=tmp_path, env=env)
     printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"RAILS_ENV": "production"})
     assert printed.split()[2:] == ["suppressed", "sent", "suppressed", "1"]
-    # In development the fake decides only without a key. It has no record of Bob.
+    # In development the fake decides only on request. It has no record of Bob.
     write(tmp_path, {"app.rb": RAILS % ("", fake)})
     assert run("ruby", "app.rb", cwd=tmp_path, env=env).split()[0] == "suppressed"
-    printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"QUELL_KEY": ""})
+    with pytest.raises(AssertionError, match="QUELL_KEY"):
+        run("ruby", "app.rb", cwd=tmp_path, env=env | {"QUELL_KEY": ""})
+    printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"QUELL_KEY": "", "QUELL_FAKE": "1"})
     assert printed.split() == ["sent", "sent", "suppressed", "1"]
 
 
