@@ -7,6 +7,7 @@
 // suppressions are left out: the system that imports this file takes every row for an opt-out.
 
 import Client
+import ClientBulk
 package import CommandSupport
 import Foundation
 

@@ -1,6 +1,7 @@
 // Reports which values of a list decided whether its rows are opt-outs.
 
 import Client
+import ClientBulk
 import CommandSupport
 
 extension ListDecisions {

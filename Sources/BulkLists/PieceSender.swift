@@ -6,6 +6,7 @@
 // are done" means.
 
 import Client
+import ClientBulk
 import CommandSupport
 import Foundation
 import Synchronization

@@ -109,6 +109,11 @@ public struct Listing<Row: Sendable>: Sendable {
     public let rows: [Row]
     /// The node's answer as one line of JSON.
     public let json: String
+
+    package init(rows: [Row], json: String) {
+        self.rows = rows
+        self.json = json
+    }
 }
 
 /// One mark of a person.

@@ -5,7 +5,7 @@
 // results differs from the count of addresses, or one names another address, none can be told to be
 // whose, and all are unknown.
 
-internal import Wire
+package import Wire
 
 extension QuellClient {
     /// Asks whether messages may be sent.
@@ -206,7 +206,7 @@ extension QuellClient {
     }
 
     /// Rows of an array of objects; one that cannot be read makes the answer malformed.
-    func listing<Row>(
+    package func listing<Row>(
         _ json: JSONValue,
         _ name: StaticString,
         _ row: (JSONValue) -> Row?
@@ -233,7 +233,7 @@ extension QuellClient {
 
 extension JSONWriter {
     /// A name and a list of strings.
-    mutating func strings(_ name: StaticString, _ all: ArraySlice<String>) {
+    package mutating func strings(_ name: StaticString, _ all: ArraySlice<String>) {
         key(name)
         beginArray()
         for one in all { string(one) }

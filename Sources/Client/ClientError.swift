@@ -49,5 +49,5 @@ public struct ClientLimits: Sendable {
     /// Redirects that one Redis command follows: to the slot's owner, and on during a migration.
     static let redirectsCount: Int = 5
     /// Rows of such a log that are named when they cannot be read: a screen of them.
-    static let sentFaultsCount = 20
+    package static let sentFaultsCount = 20
 }

@@ -3,8 +3,8 @@
 // A client knows streams and topics by name, and the rule knows them by ID. The rule only asks
 // whether a record's stream and topic are the mail's, so two IDs stand for all names.
 
-internal import Suppression
-internal import Wire
+package import Suppression
+package import Wire
 
 /// A suppression as an export, the change feed or a history names it.
 public struct NamedRecord: Sendable {
@@ -13,7 +13,7 @@ public struct NamedRecord: Sendable {
     /// The topic, in the same way.
     let topic: String?
     /// The reason; one that this version does not know stops all mail.
-    let reason: Reason
+    package let reason: Reason
     /// When it expires, in seconds since 1970; 0 for never.
     var expiresSeconds: UInt64 = 0
     /// The scopes of the exceptions that cover it.
@@ -28,7 +28,7 @@ public struct NamedRecord: Sendable {
     }
 
     /// Reads a row of JSON.
-    init(_ row: JSONValue) {
+    package init(_ row: JSONValue) {
         self.init(
             stream: row["stream"]?.string,
             topic: row["topic"]?.string,

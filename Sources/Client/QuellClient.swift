@@ -11,7 +11,7 @@
 // whether to try another node is the caller's choice.
 
 import Suppression
-internal import Wire
+package import Wire
 
 /// Talks to one listener of one node; for one thread at a time.
 public final class QuellClient {
@@ -57,6 +57,9 @@ public final class QuellClient {
         return isUsual ? String(endpoint.authority.dropLast(":443".count)) : endpoint.authority
     }
 
+    /// The freshness header of the last response; empty if it had none.
+    package var freshness: String { parser.freshness }
+
     /// Stops a streamed response from within its callback; the call may then throw `.unreachable`.
     public func cancel() { isCancelled = true }
 
@@ -69,8 +72,8 @@ public final class QuellClient {
 }
 
 /// A request to a node.
-struct Request {
-    enum Method: String {
+package struct Request {
+    package enum Method: String {
         case get = "GET"
         case post = "POST"
         case put = "PUT"
@@ -80,15 +83,15 @@ struct Request {
 
     let method: Method
     let path: String
-    var body: [UInt8]?
-    var contentType = "application/json"
+    package var body: [UInt8]?
+    package var contentType = "application/json"
     var idempotencyKey: String?
     /// More of its head, as the caller has made it.
     var fields: [(name: String, value: String)] = []
     /// Doing it twice is as good as doing it once.
-    var isRepeatable: Bool
+    package var isRepeatable: Bool
 
-    init(_ method: Method, _ path: String, query: [(StaticString, String)] = []) {
+    package init(_ method: Method, _ path: String, query: [(StaticString, String)] = []) {
         self.method = method
         var target = path
         for (index, (name, value)) in query.enumerated() {
@@ -99,7 +102,7 @@ struct Request {
     }
 
     /// A request with a JSON object as its body.
-    init(post path: String, _ body: (inout JSONWriter) -> Void) {
+    package init(post path: String, _ body: (inout JSONWriter) -> Void) {
         self.init(.post, path)
         var bytes: [UInt8] = []
         bytes.appendJSON { json in
@@ -111,7 +114,7 @@ struct Request {
     }
 
     /// Percent-encoding of all that RFC 3986 does not call unreserved.
-    static func escaped(_ text: String) -> String {
+    package static func escaped(_ text: String) -> String {
         let digits = Array("0123456789ABCDEF".utf8)
         var bytes: [UInt8] = []
         for byte in text.utf8 {
@@ -146,7 +149,7 @@ struct Request {
 
 extension QuellClient {
     /// Asks and reads a JSON answer; every other status than 2xx becomes an error.
-    func ask(_ request: Request) throws(ClientError) -> JSONValue {
+    package func ask(_ request: Request) throws(ClientError) -> JSONValue {
         let answer = try exchange(request)
         guard (200...299).contains(answer.status) else { throw refusal(answer, of: request) }
         return try json(answer)
@@ -156,7 +159,7 @@ extension QuellClient {
     ///
     /// - Parameter take: gets the body of a 200 as it comes; then only silence, not length, ends
     ///   the call.
-    func exchange(
+    package func exchange(
         _ request: Request,
         streaming take: (([UInt8]) -> Void)? = nil
     ) throws(ClientError) -> Answer {
@@ -217,7 +220,7 @@ extension QuellClient {
     }
 
     /// The error for a status that is no success, in the node's own words (RFC 9457).
-    func refusal(_ answer: Answer, of request: Request? = nil) -> ClientError {
+    package func refusal(_ answer: Answer, of request: Request? = nil) -> ClientError {
         let problem: JSONValue
         do { problem = try json(answer) } catch { problem = .null }
         let title = oneLine(problem["title"]?.string ?? "")
@@ -234,7 +237,7 @@ extension QuellClient {
     }
 
     /// The body as a tree.
-    func json(_ answer: Answer) throws(ClientError) -> JSONValue {
+    package func json(_ answer: Answer) throws(ClientError) -> JSONValue {
         var bounds = JSONLimits()
         bounds.bytes = limits.answerBytes
         // 10,000 links are 60,000 values; a node with a longer list is none of ours.
@@ -247,7 +250,7 @@ extension QuellClient {
     }
 
     /// The error for JSON that is not the answer to this call.
-    func unexpected(_ what: StaticString) -> ClientError {
+    package func unexpected(_ what: StaticString) -> ClientError {
         .malformedAnswer("\(endpoint.authority): the answer holds no \(what); is it a Quell node?")
     }
 

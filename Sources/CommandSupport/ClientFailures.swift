@@ -1,6 +1,7 @@
 // The exit code and message for an error of a call to a node, or of reading a list.
 
 package import Client
+package import ClientBulk
 
 extension Failure {
     /// The exit code that fits what the client met.

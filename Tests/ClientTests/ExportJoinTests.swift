@@ -1,6 +1,7 @@
 // An export that breaks off goes on at another node: every row once, whatever the cut.
 
 import Client
+import ClientBulk
 import Testing
 
 private func row(_ person: Int, _ topic: String) -> String {

@@ -4,6 +4,7 @@ import Suppression
 import Testing
 
 @testable import Client
+@testable import ClientProof
 
 /// The seals of a test, kept in memory.
 private struct Seals {

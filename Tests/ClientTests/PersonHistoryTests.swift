@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import Client
+@testable import ClientProof
 
 struct PersonHistoryTests {
     @Test("writes of one millisecond are sorted by node run, then by number")

@@ -3,6 +3,7 @@
 import Testing
 
 @testable import Client
+@testable import ClientProof
 
 struct PersonReportTests {
     private func stated(_ node: String, _ day: String, erased: Bool) throws -> Statement {

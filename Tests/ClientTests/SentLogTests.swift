@@ -4,6 +4,7 @@ import Suppression
 import Testing
 
 @testable import Client
+@testable import ClientProof
 
 @Suite struct SentLogTests {
     /// Reads a text cut into pieces of so many bytes.

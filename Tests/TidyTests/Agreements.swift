@@ -79,7 +79,10 @@ extension Rule {
         }
         let paths = files.filter { $0.isUnder("Sources", "Runtime") }
             .map { $0.path.split(separator: "/") }
-        let modules: Set<Substring> = Set(paths.filter { $0.count > 2 }.map { $0[1] })
+        // The table also has the modules inside another's folder.
+        let nested: [Substring] = ImportTable.rows
+            .filter { row in files.contains { $0.isUnder(row.folder) } }.map { $0.module[...] }
+        let modules: Set<Substring> = Set(paths.filter { $0.count > 2 }.map { $0[1] } + nested)
         return modules.symmetricDifference(listed).sorted().map {
             let problem = listed.contains($0) ? "is no module" : "is not in the list of modules"
             return Finding(

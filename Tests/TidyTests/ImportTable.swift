@@ -11,7 +11,7 @@ enum ImportTable {
         let layer: (index: Int, name: String)
         let imports: Set<String>
 
-        var module: String { String(folder.split(separator: "/")[1]) }
+        var module: String { folder.split(separator: "/").dropFirst().joined() }
     }
 
     static let rows: [Row] = rows(
@@ -49,7 +49,8 @@ enum ImportTable {
     /// Imports of a file that its row does not name.
     static func findings(in file: SourceFile) -> [Finding] {
         let folder = file.path.split(separator: "/").prefix(2).joined(separator: "/")
-        let listed: Set<String>? = rows.first { $0.folder == folder }?.imports
+        // A module inside another's folder comes after it in the table.
+        let listed: Set<String>? = rows.last { file.isUnder($0.folder) }?.imports
         let row = file.isUnder("Functions") ? functions : listed
         guard let row else {
             return [

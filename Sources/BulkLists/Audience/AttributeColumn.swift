@@ -1,6 +1,7 @@
 // The columns of a list whose cells `quell check --file` passes to the rules as attributes.
 
 import Client
+import ClientBulk
 import CommandSupport
 
 /// One attribute, and the column that has its values.

@@ -8,6 +8,7 @@
 // cluster that is gone costs a list seconds and not hours.
 
 package import Client
+import ClientBulk
 import CommandSupport
 import Foundation
 import Synchronization

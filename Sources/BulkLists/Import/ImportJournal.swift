@@ -8,6 +8,7 @@
 // name the cluster is never believed.
 
 import Client
+import ClientBulk
 import CommandSupport
 import Foundation
 

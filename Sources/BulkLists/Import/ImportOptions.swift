@@ -1,6 +1,7 @@
 // The options of an import, independent of how the command line spells them.
 
-package import Client
+import Client
+package import ClientBulk
 
 /// What to import, and how to read it.
 package struct ImportOptions {

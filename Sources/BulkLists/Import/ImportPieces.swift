@@ -5,6 +5,7 @@
 // rounds that grow with the tree, so the first millions need not wait for the last to be read.
 
 import Client
+import ClientBulk
 import CommandSupport
 import Foundation
 

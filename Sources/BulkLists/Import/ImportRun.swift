@@ -1,6 +1,7 @@
 // One run of `quell import`: pieces out, answers back, and what they add up to.
 
 import Client
+import ClientBulk
 package import CommandSupport
 import Foundation
 

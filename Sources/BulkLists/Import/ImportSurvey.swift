@@ -1,6 +1,7 @@
 // `quell import --dry-run`: what would be read, from which column, and who would be rejected.
 
 import Client
+import ClientBulk
 package import CommandSupport
 import Foundation
 

@@ -1,6 +1,7 @@
 // What `--stream` means for an export, whose rows name their own streams.
 
 import Client
+import ClientBulk
 import CommandSupport
 
 /// The effect of `--stream` on one list.

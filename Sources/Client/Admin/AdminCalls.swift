@@ -318,7 +318,7 @@ extension QuellClient {
         return try change(Request(.delete, "/v1/keys", query: query))
     }
 
-    func change(_ request: Request) throws(ClientError) -> Changed {
+    package func change(_ request: Request) throws(ClientError) -> Changed {
         let json: JSONValue = try ask(request)
         return Changed(
             json: json.text,

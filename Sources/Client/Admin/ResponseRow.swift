@@ -1,12 +1,12 @@
 // Rows of a response that a command only prints, and that therefore need no type of their own.
 
-import Wire
+package import Wire
 
 /// One JSON object of a list.
 public struct ResponseRow: Sendable {
     private let value: JSONValue
 
-    init?(_ json: JSONValue) {
+    package init?(_ json: JSONValue) {
         guard json.members != nil else { return nil }
         value = json
     }

@@ -1,5 +1,6 @@
 // The two calls that move whole lists: import, a piece at a time, and export, as it comes.
 
+public import Client
 internal import Wire
 
 /// What a node did with a piece of a list.
@@ -217,7 +218,7 @@ extension QuellClient {
 
     /// Why the last export may lack opt-outs; nil if the node reported no such reason.
     public var exportWarning: String? {
-        switch parser.freshness {
+        switch freshness {
         case "", "current": nil
         case "restored":
             "the cluster waits for `quell recover accept`, so recent opt-outs may be missing"

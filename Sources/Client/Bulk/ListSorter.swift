@@ -7,6 +7,7 @@
 // Rows of one bucket keep their order, so those of one person do. What comes out depends on the
 // rows and the tenant alone: an import that was cut off sorts again, and goes on where it was.
 
+public import Client
 internal import Glibc
 internal import Suppression
 internal import Wire

@@ -3,6 +3,7 @@
 // Each node tells the changes that came to it one by one. One that was away has the sum of what it
 // missed, so all are asked, and a change that two of them tell is one line.
 
+public import Client
 internal import Wire
 
 /// One change of a person's marks.

@@ -1,5 +1,6 @@
 // What a regulator asks of a history: whether mail was allowed again after an opt-out, and when.
 
+internal import Client
 internal import Suppression
 internal import Wire
 

@@ -1,5 +1,6 @@
 // The calls about statements, seals, the trail, and the look of pages.
 
+public import Client
 internal import Wire
 
 /// Some of one node's history as facts.

@@ -8,6 +8,8 @@
 // Most people in a log have no mark, and of most others the mark tells. What is left are those who
 // opted out later than the message, in whose history an earlier opt-out may stand.
 
+public import Client
+internal import ClientBulk
 internal import Suppression
 internal import Wire
 
@@ -186,6 +188,29 @@ public struct SentAudit {
             let name = list.joined(separator: ":").prefix(130).debugDescription
             doubts[nth] = "no node knows the stream and topic \(name)"
         }
+    }
+
+    /// Compares with every row that a node exports.
+    package mutating func compare(withExportOf client: QuellClient) throws(ClientError) {
+        var audit: SentAudit = self
+        var line: [UInt8] = []
+        var fault: ClientError?
+        try client.export(matchesAll: true, includesExceptions: true) { bytes in
+            guard fault == nil else { return }
+            var start: Int = 0
+            while let end = bytes[start...].firstIndex(of: 0x0a) {
+                line += bytes[start..<end]
+                do throws(ClientError) { try audit.compare(line) } catch {
+                    fault = error
+                    return
+                }
+                line.removeAll(keepingCapacity: true)
+                start = end + 1
+            }
+            line += bytes[start...]
+        }
+        if let fault { throw fault }
+        self = audit
     }
 
     /// Compares with a row of an export.
@@ -369,25 +394,5 @@ extension QuellClient {
         // The name is unknown, or the node is of 0.3.0. A link tells which.
         _ = try links(stream: stream, topic: topic, addresses: anybody)
         return false
-    }
-
-    /// How marks name these people, in order; nil for what is no address.
-    ///
-    /// It takes 1 to `ClientLimits.batchAddressesCount` of them.
-    public func people(_ addresses: [String]) throws(ClientError) -> [String?] {
-        try hashes(addresses).map(\.first)
-    }
-
-    /// Every hash that a record about each address may have: its own, then its domain's.
-    public func hashes(_ addresses: [String]) throws(ClientError) -> [[String]] {
-        let json = try ask(
-            Request(post: "/v1/people") { $0.strings("addresses", addresses[...]) }
-        )
-        guard let people = json["people"]?.array, people.count == addresses.count else {
-            throw unexpected("person for each address")
-        }
-        let also: [JSONValue] = json["also"]?.array ?? people.map { _ in .null }
-        guard also.count == people.count else { throw unexpected("hashes for each address") }
-        return zip(people, also).map { ([$0] + ($1.array ?? [])).compactMap(\.string) }
     }
 }

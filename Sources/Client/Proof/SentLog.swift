@@ -9,6 +9,7 @@
 // read wrongly would be one that nobody looks at. So a time is all that it may mean, and a row
 // without an address or a time is told, and never left out.
 
+public import Client
 internal import Lists
 internal import Wire
 

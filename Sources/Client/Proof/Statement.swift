@@ -1,5 +1,6 @@
 // What a node has stated, once its signature was found good, in words for people.
 
+public import Client
 internal import Wire
 
 /// The content of one signed statement.
@@ -203,4 +204,9 @@ public struct PersonReport: Sendable {
     private var everybody: Set<String> {
         Set(statements.flatMap { $0.names("nodes") + [$0.node] }).union(outdated.map(\.node))
     }
+}
+
+/// The statements of a file, also of one that an editor has saved with a mark or as UTF-16.
+package func statementTexts(in file: [UInt8]) -> [[UInt8]] {
+    file.drop { $0 >= 0x80 }.filter { $0 != 0 }.split { $0 <= 0x20 }.map { Array($0) }
 }

@@ -9,9 +9,9 @@
 import CLLHTTP
 
 /// One answer, read.
-struct Answer: Equatable {
-    var status = 0
-    var body: [UInt8] = []
+package struct Answer: Equatable {
+    package var status = 0
+    package var body: [UInt8] = []
     /// The connection may carry another request.
     var keepsAlive = false
     /// The value of `Quell-Freshness`; empty without that field.

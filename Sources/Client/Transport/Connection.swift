@@ -63,7 +63,7 @@ enum Broken: Error {
 }
 
 /// The system's words for an error number.
-func errorText(_ code: Int32) -> String {
+package func errorText(_ code: Int32) -> String {
     guard let words = unsafe strerror(code) else { return "error \(code)" }
     return unsafe String(cString: words)
 }

@@ -14,6 +14,7 @@
 // compares the two. The node decides what an opt-out of a named transactional stream stops.
 
 import Client
+import ClientBulk
 import CommandSupport
 
 /// Which of Quell's scopes an entry is about.

@@ -1,6 +1,7 @@
 // Quell's side of a repair round: which recipients belong on the provider's list, and why.
 
 import Client
+import ClientBulk
 import Cluster
 import CommandSupport
 import Wire

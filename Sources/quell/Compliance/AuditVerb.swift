@@ -2,6 +2,8 @@
 
 import ArgumentParser
 import Client
+import ClientBulk
+import ClientProof
 import CommandSupport
 import Foundation
 import NodeConfig
@@ -179,24 +181,8 @@ struct Audit: ParsableCommand {
             // Begun anew at each node, or an export that broke off would count twice.
             open = audit
             try open.identify(client)
-            var line: [UInt8] = []
-            var fault: ClientError?
             defer { if let warning = client.exportWarning { note("quell: warning: \(warning)") } }
-            try client.export(matchesAll: true, includesExceptions: true) { bytes in
-                guard fault == nil else { return }
-                var start = 0
-                while let end = bytes[start...].firstIndex(of: 0x0a) {
-                    line += bytes[start..<end]
-                    do throws(ClientError) { try open.compare(line) } catch {
-                        fault = error
-                        return
-                    }
-                    line.removeAll(keepingCapacity: true)
-                    start = end + 1
-                }
-                line += bytes[start...]
-            }
-            if let fault { throw fault }
+            try open.compare(withExportOf: client)
         }
         audit = open
         total.somebody = total.somebody ?? audit.somebody

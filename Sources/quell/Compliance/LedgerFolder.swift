@@ -4,7 +4,9 @@
 //
 // So no seal counts that the nodes were not told, and one that they were told is not lost.
 
+import BulkLists
 import Client
+import ClientProof
 import CommandSupport
 import Foundation
 import Suppression

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import Client
+import ClientProof
 import CommandSupport
 import Foundation
 import Token

@@ -4,7 +4,9 @@
 //             ├──► RecordSpool ──► a `Sealing` for each part ──► entries of the next seal, counts
 //     nodes ──┘
 
+import BulkLists
 import Client
+import ClientProof
 import CommandSupport
 import Foundation
 

@@ -1,6 +1,7 @@
 // What `quell verify` shows at a terminal for a receipt, a signed check or a ledger checkpoint.
 
 import Client
+import ClientProof
 import CommandSupport
 
 extension Statement {

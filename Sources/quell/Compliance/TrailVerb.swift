@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import ClientProof
 import CommandSupport
 
 struct TrailVerb: ParsableCommand {

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import ClientProof
 import CommandSupport
 import Foundation
 import Suppression
@@ -92,11 +93,6 @@ struct Verify: ParsableCommand {
                 + "\(heads.map(\.number).max() ?? 0)"
         )
     }
-}
-
-/// The statements of a file, also of one that an editor has saved with a mark or as UTF-16.
-func statementTexts(in file: [UInt8]) -> [[UInt8]] {
-    file.drop { $0 >= 0x80 }.filter { $0 != 0 }.split { $0 <= 0x20 }.map { Array($0) }
 }
 
 extension NotaryKey {

@@ -1,6 +1,7 @@
 // `quell show --history`: what happened to somebody, joined from every node that answers.
 
 import Client
+import ClientProof
 import CommandSupport
 
 /// Asks all nodes, and prints what they know together.

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import ClientBulk
 import CommandSupport
 import Foundation
 

@@ -4,6 +4,7 @@
 import ArgumentParser
 import BulkLists
 import Client
+import ClientBulk
 import CommandSupport
 import Foundation
 
@@ -77,25 +78,9 @@ struct Export: ParsableCommand {
 
     func run() throws {
         guard let addresses else {
-            var unnamed: UnnamedRecipients? = included.contains("addresses") ? .init() : nil
-            var count: Int = 0
-            try read { lines in
-                count += lines.count { $0 == 0x0A }
-                FileHandle.standardOutput.write(Data(Terminal.escaped(lines: lines)))
-                guard unnamed != nil else { return }
-                for line in lines.split(separator: 0x0A) {
-                    guard let record = ExportedRecord(line: Array(line)) else { continue }
-                    unnamed?.add(record, address: record.address)
-                }
-            }
-            unnamed?.report()
-            if Terminal.showsNotes, unnamed == nil {
-                note(
-                    "Exported \(Terminal.count(count, "suppression record")). `recipient` is a "
-                        + "hash of the address; `pepper` identifies the hashing key.\n"
-                        + "To export addresses, pass your own list with --addresses."
-                )
-            }
+            var printer: ExportPrinter = ExportPrinter(hasAddresses: included.contains("addresses"))
+            try read { printer.write($0) }
+            printer.report()
             return
         }
         let list: ListFile = try ListFile(addresses, choice)

@@ -3,6 +3,7 @@
 import ArgumentParser
 import BulkLists
 import Client
+import ClientBulk
 import CommandSupport
 import Forwarding
 import Foundation

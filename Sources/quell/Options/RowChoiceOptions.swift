@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Client
+import ClientBulk
 
 /// The flags that say which rows of a list are opt-outs.
 struct RowChoiceOptions: ParsableArguments {

@@ -74,4 +74,24 @@ extension QuellClient {
         else { throw unexpected("counts") }
         return (Int(stored), Int(skipped), Int(invalid))
     }
+
+    /// How marks name these people, in order; nil for what is no address.
+    ///
+    /// It takes 1 to `ClientLimits.batchAddressesCount` of them.
+    public func people(_ addresses: [String]) throws(ClientError) -> [String?] {
+        try hashes(addresses).map(\.first)
+    }
+
+    /// Every hash that a record about each address may have: its own, then its domain's.
+    public func hashes(_ addresses: [String]) throws(ClientError) -> [[String]] {
+        let json = try ask(
+            Request(post: "/v1/people") { $0.strings("addresses", addresses[...]) }
+        )
+        guard let people = json["people"]?.array, people.count == addresses.count else {
+            throw unexpected("person for each address")
+        }
+        let also: [JSONValue] = json["also"]?.array ?? people.map { _ in .null }
+        guard also.count == people.count else { throw unexpected("hashes for each address") }
+        return zip(people, also).map { ([$0] + ($1.array ?? [])).compactMap(\.string) }
+    }
 }

@@ -5,17 +5,18 @@
 // again by further bits of its recipients' hash, so memory does not grow with the ledger.
 
 import Client
-import CommandSupport
+import ClientProof
+package import CommandSupport
 import Foundation
 
 /// A nameless file in `TMPDIR`; it is deleted when this object is released.
-final class SpoolFile {
+package final class SpoolFile {
     private let file: FileHandle
     /// Not /tmp, which is memory on many machines.
     private let folder: String = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp"
-    private(set) var bytesCount: Int = 0
+    package private(set) var bytesCount: Int = 0
 
-    init() throws(Failure) {
+    package init() throws(Failure) {
         var name: [CChar] = Array((folder + "/quell-XXXXXX").utf8CString)
         let descriptor: Int32 = unsafe mkstemp(&name)
         guard descriptor >= 0 else { throw SpoolFile.failure(in: folder) }
@@ -23,12 +24,12 @@ final class SpoolFile {
         file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
     }
 
-    func append(_ bytes: [UInt8]) throws(Failure) {
+    package func append(_ bytes: [UInt8]) throws(Failure) {
         do { try file.write(contentsOf: bytes) } catch { throw SpoolFile.failure(in: folder) }
         bytesCount += bytes.count
     }
 
-    func read(_ range: Range<Int>) throws(Failure) -> [UInt8] {
+    package func read(_ range: Range<Int>) throws(Failure) -> [UInt8] {
         var bytes: [UInt8] = [UInt8](repeating: 0, count: range.count)
         let count: Int = unsafe pread(file.fileDescriptor, &bytes, range.count, range.lowerBound)
         guard count == range.count else { throw SpoolFile.failure(in: folder) }
@@ -44,7 +45,7 @@ final class SpoolFile {
 }
 
 /// Records of several sources, sorted into parts by recipient.
-final class RecordSpool {
+package final class RecordSpool {
     /// Records of one source that lie together in the file.
     private struct Block {
         let source: Int
@@ -52,7 +53,7 @@ final class RecordSpool {
     }
 
     /// The records of one part: calls its argument with each source and block, in their order.
-    typealias Part = ((_ source: Int, _ records: [UInt8]) throws -> Void) throws -> Void
+    package typealias Part = ((_ source: Int, _ records: [UInt8]) throws -> Void) throws -> Void
 
     private static let partBits: Int = 8
     /// Bytes of a part's buffer; all of them take 16 MiB.
@@ -67,13 +68,13 @@ final class RecordSpool {
     /// The source of what the buffers hold.
     private var source: Int = 0
 
-    init(depth: Int = 0) throws(Failure) {
+    package init(depth: Int = 0) throws(Failure) {
         self.depth = depth
         file = try SpoolFile()
     }
 
     /// Adds whole records of a source.
-    func add(_ records: [UInt8], from source: Int) throws(Failure) {
+    package func add(_ records: [UInt8], from source: Int) throws(Failure) {
         if source != self.source { try flushAll() }
         self.source = source
         let shift: UInt64 = UInt64(depth * RecordSpool.partBits)
@@ -88,7 +89,7 @@ final class RecordSpool {
     }
 
     /// Calls `body` with each part.
-    func forEachPart(_ body: (Part) throws -> Void) throws {
+    package func forEachPart(_ body: (Part) throws -> Void) throws {
         try flushAll()
         buffers = []
         for blocks in blocks where !blocks.isEmpty {

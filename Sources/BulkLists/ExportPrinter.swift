@@ -1,0 +1,34 @@
+// Writes the rows of `quell export` to standard output, and counts them.
+
+import Client
+import CommandSupport
+import Foundation
+
+/// Takes whole lines of an export.
+package struct ExportPrinter {
+    private var unnamed: UnnamedRecipients?
+    private var count: Int = 0
+
+    package init(hasAddresses: Bool) { unnamed = hasAddresses ? UnnamedRecipients() : nil }
+
+    package mutating func write(_ lines: [UInt8]) {
+        count += lines.count { $0 == 0x0A }
+        FileHandle.standardOutput.write(Data(Terminal.escaped(lines: lines)))
+        guard unnamed != nil else { return }
+        for line in lines.split(separator: 0x0A) {
+            guard let record = ExportedRecord(line: Array(line)) else { continue }
+            unnamed?.add(record, address: record.address)
+        }
+    }
+
+    /// Prints the counts to standard error.
+    package func report() {
+        unnamed?.report()
+        guard Terminal.showsNotes, unnamed == nil else { return }
+        note(
+            "Exported \(Terminal.count(count, "suppression record")). `recipient` is a "
+                + "hash of the address; `pepper` identifies the hashing key.\n"
+                + "To export addresses, pass your own list with --addresses."
+        )
+    }
+}
