@@ -155,6 +155,44 @@ def test_mail_jobs_have_retries_unless_the_application_sets_some(shop: Shop, own
     assert shop.recipients == [ANN, ANN, BOB]
 
 
+@pytest.mark.parametrize("settings", ["all mailers", "quell mailer"])
+def test_the_applications_limits_win(shop: Shop, own: Cluster, settings: str) -> None:
+    """Each line counts a job's attempts during an outage, up to five."""
+    if settings == "quell mailer":
+        shop.add_quell_mailer()
+    cases = [("", "", 5), ("", "--tries=1", 1), ("", "--tries=3", 3), ("$mail->tries = 1;", "", 1),
+             ("$mail->tries = 2;", "--tries=4", 2), ("$mail->maxExceptions = 2;", "", 2),
+             ("$mail->retryUntil = time() - 1;", "", 1),
+             ("$mail->retryUntil = time() + 3600;", "--tries=1", 5)]
+    with outage(own, "stopped"):
+        assert shop.php("".join(
+            f"$mail = new Newsletter(); {setting} attempts($mail, '{options}');"
+            for setting, options, _ in cases)) == [str(count) for *_, count in cases]
+
+
+@pytest.mark.parametrize(("settings", "busy", "after_kill"),
+                         [("all mailers", "5", [ANN, BOB]), ("quell mailer", "1", [])])
+def test_failures_that_are_not_quells(
+        shop: Shop, settings: str, busy: str, after_kill: list[str]) -> None:
+    """A provider's rejection is final. With 0.5.0's settings, so is every such failure."""
+    if settings == "quell mailer":
+        shop.add_quell_mailer()
+    assert shop.php(QUEUE + "DB::table('jobs')->update(['attempts' => 1]); work();") == ["[]"]
+    assert shop.recipients == after_kill
+    for status, count in ((422, "1"), (429, busy), (503, busy)):
+        shop.mailers["smtp"] = {"transport": "provider", "status": status}
+        assert shop.php("attempts(new Newsletter());") == [count]
+        assert shop.log.count(f"The provider responds with {status}") == int(count)
+
+
+def test_a_quell_mailers_job_outlasts_an_outage(shop: Shop, own: Cluster) -> None:
+    shop.add_quell_mailer()
+    with outage(own, "stopped"):
+        assert "[]" not in shop.php(QUEUE + "work(); work();")
+    assert shop.php("work();") == ["[]"] and shop.recipients == [ANN, BOB]
+    assert not [one for one in (shop.folder / "c").rglob("*") if one.is_file()]
+
+
 def test_another_worker_command_keeps_its_tries(shop: Shop) -> None:
     """Vapor's and RabbitMQ's commands extend Laravel's. A Letter fails, as it has no stream."""
     assert shop.php(f"""$worker = app(Illuminate\\Queue\\Console\\WorkCommand::class);
@@ -251,9 +289,14 @@ def test_beside_a_quell_mailer_only_marketing_mail_is_checked(shop: Shop, own: C
     code = "".join(f"attempt('second', new {kind}, '{DEAD}');" for kind in kinds)
     assert shop.php(code + f"attempt('around', new Receipt(), '{LEA}', '{DEAD}');") == ["none"] * 6
     assert shop.recipients == [DEAD, DEAD, LEA]
+    offer = f"attempt('second', new Offer(), '{LEA}');"
     with outage(own, "stopped"):
         assert shop.php(code + f"attempt('array', new Newsletter(), '{ANN}');") == [
-            "none", "none", "NotSent", "none", "NotSent", "none"]
+            "none", "none", "NotSent", "NotSent", "NotSent", "none"]
+    shop.quell["key"] = "wrong"
+    assert shop.php(offer) == ["Refused"] and "cannot tell" not in shop.log
+    with outage(own, "stopped"):
+        assert shop.php("cache()->flush();" + offer) == ["none"]
     assert "cannot tell whether deals is a marketing stream" in shop.log
 
 

@@ -8,8 +8,12 @@ declare(strict_types=1);
 
 use Illuminate\{Contracts, Foundation, Mail\Mailable, Notifications, Support\ServiceProvider};
 use Illuminate\Support\Facades\{Artisan, DB, Mail, Notification};
+use Symfony\Component\HttpClient\{MockHttpClient, Response\MockResponse};
+use Symfony\Component\Mailer\Bridge\Postmark\Transport\PostmarkApiTransport;
 
 require 'Illuminate/autoload.php';
+require_once 'Symfony/Component/HttpClient/autoload.php';
+require_once 'Symfony/Component/Mailer/Bridge/Postmark/autoload.php';
 spl_autoload_register(function (string $class): void {
     if (str_starts_with($class, 'Quell\\')) {
         require 'quell' . strtr(substr($class, 5), '\\', '/') . '.php';
@@ -19,6 +23,8 @@ spl_autoload_register(function (string $class): void {
 class Letter extends Mailable
 {
     public ?int $tries = null;
+    public ?int $maxExceptions = null;
+    public ?int $retryUntil = null;
 
     public function __construct(private string $text = 'Hello')
     {
@@ -113,6 +119,19 @@ function work(string $options = '', string $command = 'queue:work'): void
     echo DB::table('jobs')->selectRaw('available_at - created_at AS pause')->pluck('pause'), "\n";
 }
 
+/** Queues a message, and prints how often its job runs, up to five times. */
+function attempts(Mailable $mail, string $options = ''): void
+{
+    Mail::to('ann@example.com')->queue($mail);
+    ob_start();
+    for ($count = 0; $count < 5 && DB::table('jobs')->exists(); $count++) {
+        work($options);
+    }
+    ob_end_clean();
+    DB::table('jobs')->delete();
+    echo "$count\n";
+}
+
 $app = new Foundation\Application(getcwd());
 if (method_exists($app, 'dontMergeFrameworkConfiguration')) { // Debian omits those files.
     $app->dontMergeFrameworkConfiguration();
@@ -137,6 +156,15 @@ $app->afterBootstrapping(Foundation\Bootstrap\LoadConfiguration::class, fn () =>
     ...json_decode($argv[1], true),
 ]));
 $app->make(Contracts\Console\Kernel::class)->bootstrap();
+// Postmark's transport, with a mock of its API that always responds with one status.
+$app->afterResolving('mail.manager', fn ($mail) => $mail->extend('provider', function ($config) {
+    $respond = function () use ($config): MockResponse {
+        logger("The provider responds with {$config['status']}");
+        $body = '{"Message": "No", "ErrorCode": 1}';
+        return new MockResponse($body, ['http_code' => $config['status']]);
+    };
+    return new PostmarkApiTransport('key', new MockHttpClient($respond));
+}));
 DB::unprepared('CREATE TABLE IF NOT EXISTS jobs (id INTEGER PRIMARY KEY AUTOINCREMENT, queue,
     payload, attempts, reserved_at, available_at, created_at)');
 try {

@@ -13,6 +13,7 @@ use Illuminate\Queue\MaxAttemptsExceededException;
 use Quell\Mailer\Delivery;
 use Quell\Mailer\NotSent;
 use Quell\Mailer\Progress;
+use Symfony\Component\Mailer\Exception\HttpTransportException;
 use Symfony\Component\Mailer\Exception\TransportExceptionInterface;
 
 /**
@@ -21,6 +22,9 @@ use Symfony\Component\Mailer\Exception\TransportExceptionInterface;
  * Only the payload can lift Laravel's limit of one attempt, and the payload overrides the worker's
  * `--tries`, which is unknown when the job is queued. The payload therefore allows any number of
  * attempts, and this class applies the worker's limit or, if there is none, its own.
+ *
+ * Without the key `quell` in config/mail.php, it retries only what Quell has delayed or begun, so
+ * that an application that was set up for release 0.5.0 keeps its other failures as they were.
  */
 final class Retries
 {
@@ -31,6 +35,9 @@ final class Retries
     private const LONGEST_PAUSE_SECONDS = 3600;
     /** SQS hides a message for at most 12 hours after a worker has received it. */
     private const SQS_PAUSE_SECONDS = 11 * 3600;
+    /** Symfony's messages for an SMTP reply, a broken connection and an exhausted failover. */
+    private const OUTAGE
+        = '/^(Expected response code|Unable to (read|write|connect)|(All|No) transports f)/';
 
     /** Null for Laravel's default of one attempt, and 0 for no limit. */
     private ?int $workerTries = null;
@@ -56,20 +63,28 @@ final class Retries
     /** Packages add worker commands under their own names. A job may call other commands. */
     public function readWorkerOptions(CommandStarting $event): void
     {
-        $isWorker = in_array($event->command, ['queue:work', 'horizon:work'], true)
-            || $event->input->hasParameterOption(['--tries', '--backoff', '--delay']);
+        $input = $event->input;
+        // Laravel 9 has not yet matched the arguments with the command's options.
+        $default = $input->hasOption('tries') ? $input->getOption('tries') : null;
+        $isWorker = $default !== null || $event->command === 'queue:work'
+            || $input->hasParameterOption(['--tries', '--backoff', '--delay']);
         if ($isWorker && Progress::$current === null) {
-            $tries = (int) $event->input->getParameterOption('--tries', 1);
-            $this->workerTries = $tries === 1 ? null : $tries;
-            $backoff = $event->input->getParameterOption(['--backoff', '--delay']);
-            $this->workerHasBackoff = (bool) $backoff;
+            $tries = (int) $input->getParameterOption('--tries', $default ?? 1);
+            $isSet = $tries !== 1 || $input->hasParameterOption('--tries');
+            $this->workerTries = $isSet ? $tries : null;
+            $this->workerHasBackoff = (bool) $input->getParameterOption(['--backoff', '--delay']);
         }
     }
 
-    /** A killed worker uses up an attempt without an event. */
-    public function beforeAttempt(Job $job): void
+    /** A killed worker, or middleware that releases the job, uses up an attempt unnoticed. */
+    public function beforeAttempt(Job $job, SavedProgress $saved): void
     {
-        if (self::isOurs($job) && !$this->allowsAttempt($job->attempts())) {
+        if (!self::isOurs($job) || $job->attempts() <= 1) {
+            return;
+        }
+        $isRetried = $this->workerTries !== null || self::retriesAnyOutage()
+            || $saved->hasWaited() || $saved->progress->earlier;
+        if (!$isRetried || !$this->allowsAttempt($job->attempts())) {
             $text = "{$job->resolveName()} has been attempted too many times.";
             $job->fail(new MaxAttemptsExceededException($text));
         }
@@ -86,8 +101,11 @@ final class Retries
 
     public function afterError(Job $job, \Throwable $error, SavedProgress $saved): void
     {
-        $isTemporary = $error instanceof NotSent || $saved->progress->hasMail
-            && $error instanceof TransportExceptionInterface && !Delivery::isRefusal($error);
+        if ($error instanceof NotSent && self::isOurs($job) && !self::retriesAnyOutage()) {
+            $saved->noteWaiting();
+        }
+        $isTemporary = $error instanceof NotSent
+            || self::retriesAnyOutage() && $saved->progress->hasMail && self::isTemporary($error);
         $this->failUnlessRetried($job, $error, $isTemporary && $saved->isSaved());
         if (!$job->isDeletedOrReleased() && $seconds = $this->pause($job, $error)) {
             $job->release($seconds);
@@ -97,6 +115,27 @@ final class Retries
     private static function isOurs(Job $job): bool
     {
         return isset($job->payload()[self::FIELD]);
+    }
+
+    private static function retriesAnyOutage(): bool
+    {
+        return config('mail.quell') !== null;
+    }
+
+    /** An error of unknown meaning may be a rejection, which a retry would only repeat. */
+    private static function isTemporary(\Throwable $error): bool
+    {
+        if (!$error instanceof TransportExceptionInterface) {
+            return false;
+        }
+        if (Delivery::isConnectionError($error)) {
+            return true;
+        }
+        if ($error instanceof HttpTransportException) {
+            $status = $error->getResponse()->getInfo('http_code');
+            return $status >= 500 || in_array($status, [408, 429], true);
+        }
+        return preg_match(self::OUTAGE, $error->getMessage()) && !Delivery::isRefusal($error);
     }
 
     private function allowsAttempt(int $number): bool

@@ -125,7 +125,17 @@ final class Transports
         }
         $client = $this->app->bound(Client::class) ? $this->app[Client::class]
             : new Client($config['nodes'] ?? null, $config['key'] ?? null);
-        $builders = $this->builders;
-        return new QuellTransport($transport, null, $settings, $client, $builders, $coverage);
+        // The fake's classes must not replace those of the real streams.
+        $cache = $coverage === Coverage::Marketing && !($config['fake'] ?? false)
+            ? fn (): object => $this->app['cache']->store() : null;
+        return new QuellTransport(
+            $transport,
+            null,
+            $settings,
+            $client,
+            $this->builders,
+            $coverage,
+            $cache,
+        );
     }
 }

@@ -46,6 +46,11 @@ final class Delivery
             && $error->getCode() >= 500;
     }
 
+    public static function isConnectionError(TransportExceptionInterface $error): bool
+    {
+        return (bool) preg_match(self::CONNECTION_ERROR, $error->getMessage());
+    }
+
     public function run(): ?SentMessage
     {
         if (!$this->plan->recipients) {
@@ -216,7 +221,7 @@ final class Delivery
             $this->job?->record($this->fingerprint, $addresses);
         } catch (TransportExceptionInterface $error) {
             // One recipient's failure must not stop the others, but a failed connection does.
-            if (preg_match(self::CONNECTION_ERROR, $error->getMessage())) {
+            if (self::isConnectionError($error)) {
                 throw $error;
             }
             $this->error = $error;

@@ -25,6 +25,7 @@ final class QuellTransport implements TransportInterface
      * @param EventDispatcherInterface|null $dispatcher The one that $transport uses, if any.
      * @param \WeakMap<RawMessage, class-string>|null $builders The class that built each message.
      *     Only Laravel passes it.
+     * @param \Closure|null $cache Returns the cache for StreamClasses.
      */
     public function __construct(
         TransportInterface $transport,
@@ -33,10 +34,11 @@ final class QuellTransport implements TransportInterface
         private readonly Client $client = new Client(),
         private readonly ?\WeakMap $builders = null,
         private readonly Coverage $coverage = Coverage::Own,
+        ?\Closure $cache = null,
     ) {
         $this->wrapped = new WrappedTransport($transport, $dispatcher);
         $this->attempts = new \WeakMap();
-        $this->classes = new StreamClasses($client, $settings);
+        $this->classes = new StreamClasses($client, $settings, $cache);
     }
 
     /** Returns the first copy, or null if there was none to send. */
