@@ -13,6 +13,10 @@ ActionMailer::Base.delivery_job = ActionMailer::MailDeliveryJob
 
 # Builds the message that a test describes. NONCE differs in each attempt.
 class ShopMailer < ActionMailer::Base
+  # Active Job also calls this handler, on the class, which has no message.
+  rescue_from(Quell::Refused) { |error| raise error unless try(:message)&.header&.[]("X-Handle") }
+  after_action { message.raise_delivery_errors = false if message["X-Quiet"] }
+
   # Hides errors on request, as Redmine's mailer does.
   def self.deliver_mail(mail)
     super

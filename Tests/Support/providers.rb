@@ -7,7 +7,8 @@
 require "net/http"
 require "postmark"
 
-Mail::Message.attr_accessor :mailgun_headers, :mailgun_variables
+Mail::Message.attr_accessor :mailgun_headers, :mailgun_variables, :mailgun_recipient_variables,
+                            :mailgun_template_variables
 
 # What the stand-ins share.
 class StandIn
@@ -33,11 +34,12 @@ class StandIn
 end
 
 # resend: remembers the first message's headers, and lets the hash in `headers` override them.
+# It passes on the unparsed value of any other field, such as `template`.
 class ResendStandIn < StandIn
   def deliver!(mail)
     @remembered ||= plain_headers(mail)
     own = given(mail, :headers).to_h.transform_keys(&:to_s)
-    mail.message_id = post(mail, @remembered.merge(own))
+    mail.message_id = post(mail, @remembered.merge(own), values: given(mail, :template))
   end
 end
 
@@ -45,7 +47,9 @@ end
 class MailgunStandIn < StandIn
   def deliver!(mail)
     headers = mail.mailgun_headers.to_h.merge(plain_headers(mail))
-    mail.message_id = post(mail, headers, values: mail.mailgun_variables)
+    values = mail.mailgun_variables || mail.mailgun_recipient_variables ||
+             mail.mailgun_template_variables
+    mail.message_id = post(mail, headers, values:)
   end
 end
 

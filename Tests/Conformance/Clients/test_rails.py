@@ -122,13 +122,16 @@ def test_quells_link_replaces_the_old_one(provider: Provider, own: Cluster, name
     assert provider.header("list-id") == [["<own.example>"]] * 2
 
 
-@pytest.mark.parametrize("name", ["postmark", "sendgrid", "mailgun"])
-def test_a_template_gets_the_link(provider: Provider, own: Cluster, name: str) -> None:
-    values = {"footer": [{"link": LINK, "text": "Grüße", "year": 2027}]}
+@pytest.mark.parametrize(("name", "field"), [
+    ("postmark", "template_model"), ("sendgrid", "dynamic_template_data"), ("resend", "template"),
+    ("mailgun", "mailgun_variables"), ("mailgun", "mailgun_recipient_variables"),
+    ("mailgun", "mailgun_template_variables")])
+def test_a_template_gets_the_link(provider: Provider, own: Cluster, name: str, field: str) -> None:
+    values = {"footer": [{"link": LINK, "text": "Grüße", "year": 2027}],
+              "variables": json.dumps({"link": LINK})}
     headers, attributes = {
-        "postmark": ({"postmark_template_alias": "news"}, {"template_model": values}),
-        "sendgrid": ({"dynamic_template_data": values}, {}),
-        "mailgun": ({}, {"mailgun_variables": values})}[name]
+        "postmark": ({"postmark_template_alias": "news"}, {field: values}),
+        "mailgun": ({"template": "news"}, {field: values})}.get(name, ({field: values}, {}))
     provider.send(name, mail(ANN, BOB, headers=headers), **attributes)
     assert [one["TemplateModel"] for one in provider.mails] == [
         json.loads(json.dumps(values).replace(LINK, link))
@@ -187,6 +190,25 @@ def test_a_continued_job_repeats_no_copy(app: Application, sink: Sink) -> None:
 def test_a_job_that_queues_itself_starts_anew(app: Application, sink: Sink, job: str) -> None:
     app.do("start", job, mail(ANN))
     assert [app.do("work"), app.do("work")] == [1, 1] and sink.recipients == [ANN, ANN]
+
+
+@pytest.mark.parametrize("header", ["X-Quiet", "X-Rescue"])
+def test_a_job_fails_if_quell_stops_its_mail(
+        app: Application, own: Cluster, sink: Sink, header: str) -> None:
+    """Also with `raise_delivery_errors = false`, or a mailer that hides every error."""
+    def error_of(*to: str, **headers: str) -> str:
+        app.do("enqueue", [mail(*to, headers={header: "yes", **headers})])
+        return app.attempt("work")["error"] or "none"
+
+    sink.moods[ANN] = b"550 no"
+    assert error_of(ANN) == error_of() == "none"  # These are hidden without Quell too.
+    assert "InvalidMessage" in error_of(ANN, **{"X-Quell-Topics": "news"})
+    app.configure(own, sink, {"key": "wrong"})
+    assert "Refused" in error_of(ANN)
+    app.do("enqueue", [mail(ANN, headers={"X-Handle": "yes"})])
+    assert app.do("work") == 0
+    app.do("forget_client")
+    assert "QUELL_NODES" in error_of(ANN) and not sink.mails
 
 
 def test_the_log_has_every_loss_and_no_address(app: Application, sink: Sink) -> None:

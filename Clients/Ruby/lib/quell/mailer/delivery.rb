@@ -16,7 +16,6 @@ module Quell
         @mail = mail
         @method = method
         @settings = settings
-        @plan = Plan.new(mail, settings).read
         @job = Progress.current
         @responses = []
         @errors = []
@@ -25,6 +24,27 @@ module Quell
 
       # Returns the delivery method's first response.
       def run
+        @job&.unsent&.delete(@mail)
+        @plan = Plan.new(@mail, @settings).read
+        send_to_all
+      rescue StandardError => e
+        fail_job(e) if @job&.delivery_job? && caused_by_quell?(e)
+        raise
+      end
+
+      private
+
+      # `raise_delivery_errors` governs only the errors that would also occur without Quell.
+      def caused_by_quell?(error)
+        error.is_a?(Error) || !(@errors.include?(error) || @plan&.recipients&.empty?)
+      end
+
+      def fail_job(error)
+        @mail.raise_delivery_errors = true # Otherwise the observers would see a delivery.
+        @job.unsent[@mail] = error
+      end
+
+      def send_to_all
         raise ArgumentError, "the message has no recipient" if @plan.recipients.empty?
 
         pending = resume
@@ -39,8 +59,6 @@ module Quell
         @mail.quell_unfinished = nil
         @responses.first
       end
-
-      private
 
       def status = @mail.quell_status
 

@@ -11,6 +11,13 @@ module Quell
         message.quell_origins = classes.flat_map { |name| ["#{name}##{action_name}", name] }
         super
       end
+
+      # An error that the mailer's `rescue_from` has handled does not fail the job.
+      def rescue_with_handler(error)
+        handled = super
+        Progress.current&.unsent&.delete(message) if handled && !error.is_a?(NotSent)
+        handled
+      end
     end
 
     # Wraps the delivery method after the interceptors, which may change it or the recipients.
@@ -39,14 +46,8 @@ module Quell
     class Gate < SimpleDelegator
       def deliver!(mail)
         mail.quell_unwrap
-        job = Progress.current
-        job&.unsent&.delete(mail)
         Mailer.deliver(mail, __getobj__)
       rescue StandardError => e
-        if e.is_a?(NotSent) && job&.delivery_job?
-          mail.raise_delivery_errors = true # Otherwise the observers would see a delivery.
-          job.unsent[mail] = e
-        end
         sender = mail.quell_origins&.first || "mail"
         Mailer.settings.warn("did not send #{sender}: #{e.message} (#{e.class})")
         raise

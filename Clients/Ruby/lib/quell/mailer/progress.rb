@@ -7,7 +7,7 @@ module Quell
     # The copies that the running job has delivered in all its attempts, as hashes.
     class Progress
       attr_reader :id, :sent
-      # The NotSent error of each message of `deliver_later` that is not delivered yet.
+      # The error with which Quell has stopped each message of `deliver_later`.
       attr_reader :unsent
 
       def self.current = Thread.current[:quell_progress]
