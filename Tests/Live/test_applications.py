@@ -123,7 +123,8 @@ class Site(Sink):
             "config/additional_environment.rb": "config.active_job.queue_adapter = :delayed_job"})
         (self.folder / "instances/default/public").symlink_to("/var/lib/redmine/default/public")
         self.add_gem("Gemfile.local", "", {
-            "Devise::Mailer": "Mailer#lost_password", "NewsMailer#weekly": "Mailer#news_added"})
+            "Devise::Mailer#reset_password_instructions": "Mailer#lost_password",
+            "NewsMailer": "Mailer#news_added"})
 
     def install_symfony(self) -> None:
         self.add_composer_package()

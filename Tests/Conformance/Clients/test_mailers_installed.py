@@ -3,12 +3,14 @@
 import json
 import re
 import shutil
+import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from cluster import ROOT, Cluster
+from api import Api, Page
+from cluster import ROOT, Cluster, address, background, eventually
 from installing import environment, run
 from mailers import blocks, write
 from milter import parsed
@@ -17,7 +19,8 @@ from sending import MAIL_DOMAIN, Sink, sending_cluster
 pytestmark = pytest.mark.integration
 
 VERSION = json.loads((ROOT / "package.json").read_text())["version"]
-RAILS = """
+RAILS = {
+    "config/application.rb": """
 require "bundler/setup"
 require "logger"
 require "rails"
@@ -25,30 +28,42 @@ require "action_mailer/railtie"
 Bundler.require
 class Shop < Rails::Application
   config.load_defaults Rails::VERSION::STRING.to_f
+  config.root = Dir.pwd
   config.eager_load = false
   config.active_job.queue_adapter = :test
   config.action_mailer.delivery_method = :test
   config.action_mailer.raise_delivery_errors = false
 end
-Shop.initialize!
-class NewsMailer < ActionMailer::Base
+""",
+    "config/environment.rb": 'require_relative "application"\nShop.initialize!',
+    "bin/rails": """#!/usr/bin/env ruby
+APP_PATH = File.expand_path("../config/application", __dir__)
+require "bundler/setup"
+require "logger"
+require "rails/commands"
+""",
+    "app/mailers/news_mailer.rb": """class NewsMailer < ActionMailer::Base
   def weekly(to) = mail(to:, from: "news@example.com", body: "https://QUELL_UNSUBSCRIBE_URL")
-end
-module Devise
-  class Mailer < ActionMailer::Base
-    def reset(to) = mail(to:, from: "news@example.com", body: "Reset")
-  end
-end
-class AccountMailer < Devise::Mailer; end
+end""",
+    "app/mailers/devise/mailer.rb": """class Devise::Mailer < ActionMailer::Base
+  def reset_password_instructions(to) = mail(to:, from: "news@example.com", body: "Reset")
+end""",
+    "app/mailers/account_mailer.rb": "class AccountMailer < Devise::Mailer; end",
+    "Gemfile": "".join(f'gem "{name}"\n' for name in (
+        "railties", "actionmailer", "net-smtp", "net-imap", "net-pop"))}
+SENDING = """
+require_relative "config/environment"
 %s
 puts NewsMailer.weekly("bob@example.com").deliver_now!.quell_status.values
-puts AccountMailer.reset("bob@example.com").deliver_now.quell_status.values
+puts AccountMailer.reset_password_instructions("bob@example.com").deliver_now.quell_status.values
 %s
 NewsMailer.weekly("cy@example.com").deliver_later
 queue = ActiveJob::Base.queue_adapter.enqueued_jobs
 ActiveJob::Base.execute(queue.shift)
 puts queue.size
 """
+NGINX = """daemon off; master_process off; pid nginx.pid; events {}
+http { access_log off; server { listen unix:%s; %s } }"""
 SYMFONY = r"""<?php
 require 'vendor/autoload.php';
 foreach (['Bundle/FrameworkBundle', 'Component/Mailer', 'Component/Yaml', 'Bridge/Twig'] as $name) {
@@ -114,27 +129,48 @@ def test_the_built_gem_matches_its_types(own: Cluster, clone: Path, tmp_path: Pa
     assert (tmp_path / f"gems/quell-client-{VERSION}/sig/quell.rbs").exists()
     printed = run("ruby", "-rrbs/test/setup", "-rquell/client", "-e",
                   "".join(blocks("rails.md", "ruby")[1:3]), cwd=tmp_path, env=env)
-    assert re.fullmatch(r"ann@example.com https://\S+\ntrue\n", printed)
+    assert re.fullmatch(r"ann@example.com https://\S+\n(bob@\S+ \S+\n)?true\n", printed)
 
 
 def test_the_rails_guide(own: Cluster, clone: Path, tmp_path: Path) -> None:
     settings, client, _, fake = blocks("rails.md", "ruby")
-    add, = re.findall("`(bundle add .*?)`", (ROOT / "Docs/sending/rails.md").read_text())
-    write(tmp_path, {
-        "Gemfile": 'gem "railties"\ngem "actionmailer"\ngem "net-smtp"\ngem "net-imap"\n'
-                   'gem "net-pop"\n',
-        "config/initializers/quell.rb": settings, "app.rb": RAILS % (client, fake)})
+    add, generate = re.findall("`((?:bundle add|bin/rails) .*?)`",
+                               (ROOT / "Docs/sending/rails.md").read_text())
+    write(tmp_path, RAILS | {"app.rb": SENDING % (client, fake)})
     env = environment(own) | {"HOME": str(tmp_path), "GEM_HOME": str(tmp_path / "gems")}
-    run(*add.replace("URL", f"file://{clone}").split(), cwd=tmp_path, env=env)
+    run(*add.replace("URL", str(clone)).split(), cwd=tmp_path, env=env)
+    with pytest.raises(AssertionError, match="Cannot find NewsMailer#wekly"):
+        run("ruby", *generate.split(), "NewsMailer#wekly", cwd=tmp_path, env=env)
+    run("ruby", *generate.split(), cwd=tmp_path, env=env)
+    assert (tmp_path / "config/initializers/quell.rb").read_text() == settings
+    Api(own.node).suppress("bob@example.com", "marketing", "*")
     printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"RAILS_ENV": "production"})
     assert printed.split()[2:] == ["suppressed", "sent", "suppressed", "1"]
     # In development the fake decides only on request. It has no record of Bob.
-    write(tmp_path, {"app.rb": RAILS % ("", fake)})
+    write(tmp_path, {"app.rb": SENDING % ("", fake)})
     assert run("ruby", "app.rb", cwd=tmp_path, env=env).split()[0] == "suppressed"
     with pytest.raises(AssertionError, match="QUELL_KEY"):
         run("ruby", "app.rb", cwd=tmp_path, env=env | {"QUELL_KEY": ""})
     printed = run("ruby", "app.rb", cwd=tmp_path, env=env | {"QUELL_KEY": "", "QUELL_FAKE": "1"})
     assert printed.split() == ["sent", "sent", "suppressed", "1"]
+
+
+def test_the_rails_guide_routes_only_links(own: Cluster, tmp_path: Path) -> None:
+    """The confirmation page's form also works behind the path that nginx removes."""
+    def visit(path: str, *options: str) -> str:
+        return run("curl", "-sSf", "--unix-socket", socket, *options, f"http://localhost{path}")
+
+    socket, person = tmp_path / "s", address()
+    route = blocks("rails.md", "nginx")[0].replace("127.0.0.1:8100", own.node.http)
+    write(tmp_path, {"nginx.conf": NGINX % (socket, route)})
+    link = f"/quell/u/{Api(own.node).token(person)}"
+    with background(["nginx", "-p", tmp_path, "-e", "stderr", "-c", "nginx.conf"]):
+        eventually(socket.exists, "nginx")
+        form = Page(visit(link)).forms[0]
+        visit(urllib.parse.urljoin(link, form.action), "-d", urllib.parse.urlencode(form.fields))
+        with pytest.raises(AssertionError, match="404"):
+            visit("/quell/u/../healthz", "--path-as-is")
+    assert Api(own.node).decision(person) == "deny"
 
 
 @pytest.mark.parametrize("source", ["vcs", "artifact"])

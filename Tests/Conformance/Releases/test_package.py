@@ -263,6 +263,6 @@ def test_the_rails_guide_prepares_a_node(packages, tmp_path):
             operator.follow(command, ["..."])
         operator.type(f"export QUELL_URL=127.0.0.1:8100 QUELL_API_KEY=$({add_key})")
         link = operator.type("quell link ada@example.com --stream marketing")
-        assert link.startswith("https://unsubscribe.example.com/")
+        assert link.startswith("https://shop.example.com/quell/u/")
     finally:
         operator.leave()
