@@ -2,18 +2,25 @@
 //
 // A fresh lease tells a forged setting from one that overtook the naming of its signer: that
 // naming was acknowledged before anybody had the key.
+//
+// A node that missed a rotation cannot tell the new key file from a wrong one, because neither
+// decrypts the secret in its settings. It keeps its keys, and also tries the file's keys on its
+// peers. The right key brings newer settings, which it decrypts; only then does the file count.
 
 import AdminAPI
 import Cluster
 import Glibc
 import NodeCatalog
 import NodeConfig
+import Servers
 import Suppression
 import Token
 
 /// A plain value of the node loop.
 struct KeyCoordinator {
     var file: ClusterKeyFile
+    /// A newer file whose keys do not decrypt the cluster secret so far.
+    var unconfirmed: ClusterKeyFile?
     /// What was read last, good or not; nil before the first look.
     var text: [UInt8]?
     var readNanos: UInt64 = 0
@@ -45,17 +52,52 @@ extension NodeLoop {
         else { return }
         keyDesk.text = text
         let file = ClusterKeyFile(text: text)
+        if keyDesk.unconfirmed.take() != nil { acceptPeerKeys() }
         guard file?.keys.map(\.id) != keyDesk.file.keys.map(\.id) else { return }
         let keys = file.map { ClusterKeys($0, catalog.registers(of: .cluster)) }
-        guard let file, let keys, !keys.isRetired, keys.secret != nil || catalog.secret == nil
-        else {
+        guard let file, let keys, !keys.isRetired else {
             return log.warning(
                 "the cluster key file is not usable; the node keeps its current keys",
                 ["help": "write one key per line, including the key in use"]
             )
         }
+        guard keys.secret != nil || catalog.secret == nil else {
+            keyDesk.unconfirmed = file
+            acceptPeerKeys()
+            return log.warning(
+                "the cluster key file lacks the key in use; the node keeps its current keys",
+                ["help": "after a missed rotation, wait for a peer to confirm the new key"]
+            )
+        }
         keyDesk.file = file
         renewCatalog()
+    }
+
+    /// Switches to the unconfirmed key file if the new catalog shows that it is the cluster's.
+    ///
+    /// - Returns: whether the catalog must be built again with that file.
+    func confirmKeyFile() -> Bool {
+        guard let file: ClusterKeyFile = keyDesk.unconfirmed else { return false }
+        let keys: ClusterKeys = ClusterKeys(file, catalog.registers(of: .cluster))
+        if keys.isRetired {
+            keyDesk.unconfirmed = nil
+            acceptPeerKeys()
+        }
+        guard !keys.isRetired, keys.secret != nil else { return false }
+        (keyDesk.file, keyDesk.unconfirmed) = (file, nil)
+        return true
+    }
+
+    /// Gives the peer connections the keys in use, and those of an unconfirmed file.
+    func acceptPeerKeys() {
+        var keys: PeerKeys = catalog.clusterKeys.links
+        if let file: ClusterKeyFile = keyDesk.unconfirmed {
+            let known: [UInt64] = catalog.clusterKeys.accepted.map(\.id)
+            keys.unconfirmed = ClusterKeys(file, catalog.registers(of: .cluster)).accepted
+                .filter { !known.contains($0.id) }.map(\.link)
+        }
+        peers.accept(keys)
+        holders?.accept(keys)
     }
 
     /// A peer has a second successor of a recovery key; each node keeps the first that it heard.

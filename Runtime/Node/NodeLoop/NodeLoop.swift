@@ -673,6 +673,10 @@ final class NodeLoop: Turn {
         let previous = (catalog: built ?? before, changed: signatories.takeChanged())
         settings.machine.changed(previous.changed)
         catalog = Catalog(signatories, keyDesk.file, opened: before.secret, previous: previous)
+        if confirmKeyFile() {
+            let opened = catalog.secret
+            catalog = Catalog(signatories, keyDesk.file, opened: opened, previous: (catalog, []))
+        }
         isCatalogBehind = false
         founder.record()
         deploys.catalog = catalog
@@ -686,8 +690,7 @@ final class NodeLoop: Turn {
         if ids != before.clusterKeys.accepted.map(\.id) {
             let words = ids.map { hexText($0) }.joined(separator: " ")
             log.notice("the accepted cluster keys changed; the first is in use", ["key.ids": words])
-            peers.accept(catalog.clusterKeys.links)
-            holders?.accept(catalog.clusterKeys.links)
+            acceptPeerKeys()
         }
         if catalog.clusterKeys.isRetired, !before.clusterKeys.isRetired {
             log.warning("this node's cluster key was retired; copy the new cluster.key here")

@@ -82,6 +82,8 @@ public struct PeerKeys: Sendable {
     public var current: PeerSecret
     /// Accepted as well: the next or the last one during a rotation, else nil.
     public var other: PeerSecret?
+    /// Keys from a new key file that the cluster has yet to confirm; also accepted and tried.
+    public var unconfirmed: [PeerSecret] = []
 
     /// One key, or two while they are rotated.
     public init(current: PeerSecret, other: PeerSecret? = nil) {
@@ -90,20 +92,14 @@ public struct PeerKeys: Sendable {
         self.other = other
     }
 
-    var all: [PeerSecret] { other.map { [current, $0] } ?? [current] }
+    var all: [PeerSecret] { (other.map { [current, $0] } ?? [current]) + unconfirmed }
 
     /// The accepted key of this number.
-    func accepted(_ id: UInt32) -> PeerSecret? {
-        if current.id == id { return current }
-        return other?.id == id ? other : nil
-    }
+    func accepted(_ id: UInt32) -> PeerSecret? { all.first { $0.id == id } }
 
-    /// What to dial with: the current key, and after a failure the other one, since a peer may be
+    /// What to dial with: the current key, and after a failure the next one, since a peer may be
     /// a step behind in a rotation.
-    func dialing(attempt: Int) -> PeerSecret {
-        guard let other, attempt % 2 == 1 else { return current }
-        return other
-    }
+    func dialing(attempt: Int) -> PeerSecret { all[attempt % all.count] }
 }
 
 /// 16 random bytes of one side of one connection.

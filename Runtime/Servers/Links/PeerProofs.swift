@@ -116,7 +116,7 @@ extension PeerServer {
     func showKeys() {
         var around: [UInt32: Bool] = [:]
         for key in keys.all {
-            around[key.id] = keys.other == nil || holdings(of: key).allSatisfy(\.hasKey)
+            around[key.id] = keys.all.count == 1 || holdings(of: key).allSatisfy(\.hasKey)
         }
         for link in byID.values where link.isLinked {
             guard let proofs = link.proofs, proofs.said != around,

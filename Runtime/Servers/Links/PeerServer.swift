@@ -40,6 +40,11 @@ public final class PeerServer {
     var targets: [PeerTarget] = []
     var byID: [PeerLinkID: PeerLink] = [:]
     var lastID: UInt64 = 0
+    /// The key that the next new target tries first.
+    ///
+    /// A cache node gives up on a distant address after one attempt, so the replacement must not
+    /// begin with the same key.
+    private var firstKey: Int = 0
     var strangers = 0
     /// Who gets no link any more.
     var evicted: Set<NodeID> = []
@@ -116,7 +121,9 @@ public final class PeerServer {
         let address = PeerTarget.address(host, port)
         guard !isEnding, !targets.contains(where: { $0.address == address }) else { return true }
         guard targets.count < Limits.peerTargets else { return false }
-        targets.append(PeerTarget(host: host, port: port))
+        var target: PeerTarget = PeerTarget(host: host, port: port)
+        target.firstKey = firstKey
+        targets.append(target)
         begin(targets.count - 1)
         return true
     }
@@ -125,6 +132,7 @@ public final class PeerServer {
     public func forget(host: String, port: Int) {
         let address = PeerTarget.address(host, port)
         guard let index = targets.firstIndex(where: { $0.address == address }) else { return }
+        if targets[index].failures > 0 { firstKey += 1 }
         targets.remove(at: index).dial?.close()
     }
 
@@ -297,7 +305,7 @@ public final class PeerServer {
     public func sweep(now milliseconds: UInt64) {
         now = milliseconds
         for link in byID.values { link.sweep() }
-        if keys.other != nil { showKeys() }
+        if keys.all.count > 1 { showKeys() }
         for index in targets.indices {
             if let dial = targets[index].dial {
                 if now > dial.deadline { dial.stream?.close() }

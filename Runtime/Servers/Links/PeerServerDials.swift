@@ -76,7 +76,7 @@ extension PeerServer {
             nextID(),
             stream,
             dialed: dial.address,
-            secret: keys.dialing(attempt: targets[index].failures)
+            secret: keys.dialing(attempt: targets[index].firstKey + targets[index].failures)
         )
         dial.stream = nil
         targets[index].dial = nil

@@ -15,6 +15,8 @@ struct PeerTarget {
     let port: Int
     /// Dials since the last link that lasted.
     var failures = 0
+    /// The position among the server's keys of the one that the first dial uses.
+    var firstKey: Int = 0
     /// Milliseconds on the server's clock.
     var due: UInt64 = 0
     /// A dial that is under way.
