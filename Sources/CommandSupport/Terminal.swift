@@ -28,14 +28,6 @@ package enum Terminal {
         isInteractive ? text : piped
     }
 
-    /// `text` as one word of a printed command, quoted if a shell would split or expand it.
-    package static func shellWord(_ text: String) -> String {
-        let isPlain: Bool = text.allSatisfy {
-            $0.isLetter || $0.isNumber || "_-./:=@,+".contains($0)
-        }
-        return isPlain && !text.isEmpty ? text : "'" + text.replacing("'", with: "'\\''") + "'"
-    }
-
     /// A number with its noun, such as `1 record` or `2 records`.
     ///
     /// Pass `plural` unless it is the noun with an `s`, as for `row is` and `rows are`.

@@ -176,7 +176,7 @@ final class Drill {
             }
             let own: Candidate = Candidate(name: name, origin: shell.origin, zone: shell.zone)
             world.recover(as: .alone(own, in: era), at: shell)
-        case .automatic, .stopCopy: return false
+        case .automatic, .stopCopy, .restore: return false
         }
         return true
     }

@@ -115,7 +115,9 @@ extension AdminService {
                 + "directory."
         }
         if cluster.voters.slot(of: cluster.origin.node) == nil {
-            return "This node is not a voter; send the request to a voter."
+            return
+                "This node is not a voter; send the request to a voter. If none survives, "
+                + "`quell recover` prints the command that restores from this node's disk."
         }
         let older = releases.filter { ($0.format ?? .max) < config.release.format }
             .map { $0.name }

@@ -30,7 +30,20 @@ extension NodeLoop {
         diagnosis.isWitnessOverdue = witnesses.isOverdue
         diagnosis.isStranded = desk.isStranded
         diagnosis.hasUnconfirmedDowntime = life.dark != nil
+        diagnosis.restoreCommand = core.isJoining ? nil : restoreCommand
         return diagnosis.distrust(of: core)
+    }
+
+    private var restoreCommand: String {
+        // systemd deletes its copy of the key when the node stops; the shipped unit reads this one.
+        let isCredential: Bool = config.clusterKeyFile.hasPrefix("/run/credentials/")
+        let key: String = isCredential ? "/etc/quell/keys/cluster.key" : config.clusterKeyFile
+        let data: String = config.dataDirectory
+        let words: [String] = [
+            "quell", "restore", data, "--data", data + "-restored", "--keys", "new-keys",
+            "--old-cluster-key", key, "--name", config.name, "--zone", config.zone,
+        ]
+        return words.map(shellWord).joined(separator: " ")
     }
 
     /// The exit from the distrust that makes this node unready; nil if the cause is another.

@@ -29,6 +29,8 @@ package struct Diagnosis: Sendable {
     /// This node is damaged, and no healthy node exists.
     package var isStranded: Bool = false
     package var hasUnconfirmedDowntime: Bool = false
+    /// The command that restores a cluster from this node's disk; nil if it has no full copy.
+    package var restoreCommand: String?
     private let name: String
 
     /// Describes the healthy node of this name.
@@ -64,7 +66,9 @@ package struct Diagnosis: Sendable {
             || !hasLease && !canReadmit && (doubtedCount > 0 || lacksDonors)
         let present: SlotMask = slots(.outdated, .distrusted, .learner, .trusted, .busy)
         let survivors: [String] = names(slots(.trusted)) + names(present)
-        let survivor: String = survivors.contains(name) ? name : survivors.first ?? "NAME"
+        let restore: String? = survivors.isEmpty ? restoreCommand : nil
+        let survivor: String =
+            survivors.contains(name) || restore != nil ? name : survivors.first ?? "NAME"
         let isMajorityLost: Bool = !voters.slots.isEmpty && !voters.isMajority(present)
         let isVoter: Bool = voters.slot(of: core.own.node) != nil
 
@@ -93,7 +97,8 @@ package struct Diagnosis: Sendable {
                 node: node,
                 absent: names(slots(.absent)),
                 isStuck: isStuck,
-                suggestsHold: hasProvenLoss || doubtedCount > 1
+                suggestsHold: hasProvenLoss || doubtedCount > 1,
+                restoreCommand: restore
             )
         }
         return nil

@@ -29,11 +29,13 @@ package struct Distrust: Equatable, Sendable {
         case replace(String)
         case accept
         case recoverFrom(String)
+        /// No voter is left; the text is the command that restores from this node's disk.
+        case restore(String)
         case stopCopy
     }
 
     package let state: State
-    /// The node that the state is about; after the loss of a majority, a surviving voter.
+    /// The node that the state is about; after the loss of a majority, a surviving node.
     package let node: String
     /// The voters that are stopped, or that this node cannot reach.
     package let absent: [String]
@@ -42,13 +44,15 @@ package struct Distrust: Equatable, Sendable {
     package let isStuck: Bool
     /// So many disks are in doubt that the operator may want to import opt-outs before accepting.
     let suggestsHold: Bool
+    /// The command that restores a cluster from this node's disk, if it reaches no voter's disk.
+    let restoreCommand: String?
 
     package var exit: Exit {
         switch state {
         case .unreadWitness, .damaged, .distrustedVoter, .learner, .copiedReplica: .automatic
         case .emptyVoter, .outdatedCopy: .replace(node)
         case .provenLoss, .tooFewTrusted, .held, .damagedEverywhere, .unconfirmedDowntime: .accept
-        case .majorityLost: .recoverFrom(node)
+        case .majorityLost: restoreCommand.map(Exit.restore) ?? .recoverFrom(node)
         case .clone: .stopCopy
         }
     }
@@ -60,6 +64,7 @@ package struct Distrust: Equatable, Sendable {
         case .replace(let name): "quell voters replace \(name)"
         case .accept: "quell recover accept"
         case .recoverFrom(let name): "quell recover --from \(name)"
+        case .restore(let command): command
         case .stopCopy: "systemctl stop quell"
         }
     }
@@ -84,6 +89,8 @@ package struct Distrust: Equatable, Sendable {
         let resume: String = "to resume sending although opt-outs may be missing"
         return switch state {
         case .clone: ("two nodes use the ID of \(node)", "on the machine with the copy")
+        case .majorityLost where restoreCommand != nil:
+            ("all voters are missing", "if every voter's data is lost for good, stop \(node)")
         case .majorityLost:
             ("a majority of the voters is missing", "if the missing voters' data is lost for good")
         case .provenLoss: ("the voters have lost writes", resume)

@@ -201,11 +201,13 @@ extension RecoveryState {
             if let distrust, !lost.names.allSatisfy(distrust.absent.contains) {
                 return print("Next: \(distrust.next).", piped: distrust.next)
             }
-            return print(
+            print(
                 "Start them again. If they are permanently lost, run `quell recover --from "
                     + "NAME` with the name of a surviving voter.",
                 piped: "start them again; if they are gone for good: quell recover --from NAME"
             )
+            guard let distrust, distrust.next.contains("`quell restore ") else { return }
+            return note("\(distrust.problem): \(distrust.next)")
         }
         if isDamaged {
             print("DAMAGED: corrupt records were deleted, and no healthy node has a copy")

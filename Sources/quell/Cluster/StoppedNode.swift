@@ -3,6 +3,7 @@
 import CommandSupport
 import Foundation
 import Node
+import NodeConfig
 
 extension Finding {
     /// Why the node of a data directory is down; nil if it runs, or if this user cannot tell.
@@ -24,7 +25,7 @@ extension Finding {
             let advice: String = next
         else { return self }
         let folder: String = (directory as NSString).deletingLastPathComponent
-        let word: String = Terminal.shellWord(folder)
+        let word: String = shellWord(folder)
         let restart: String = "`quell dev stop --dir \(word)` and your `quell dev` command"
         var copy: Finding = self
         if cause == "node_down" {

@@ -79,7 +79,7 @@ struct DevCluster {
                     throw Failure(
                         .configuration,
                         "\(node.name) is already running as pid \(pid); "
-                            + "use it, or `quell dev stop --dir \(Terminal.shellWord(directory))` "
+                            + "use it, or `quell dev stop --dir \(shellWord(directory))` "
                             + "first"
                     )
                 }
@@ -322,7 +322,7 @@ struct DevCluster {
         } catch {
             print("(no link could be made: \(error))\n")
         }
-        let cluster: String = Terminal.shellWord(clusterPath)
+        let cluster: String = shellWord(clusterPath)
         let options = "--stream marketing --topic news --cluster \(cluster)"
         print(
             Terminal.words(
@@ -330,10 +330,10 @@ struct DevCluster {
                 piped: "Ask whether news may be sent to her, before and after:"
             )
         )
-        print("  \(Terminal.shellWord(quell)) check ada@example.com \(options)\n")
+        print("  \(shellWord(quell)) check ada@example.com \(options)\n")
         if let authority = file.caFile {
             print("Other clients must trust \(authority):")
-            let word: String = Terminal.shellWord(authority)
+            let word: String = shellWord(authority)
             print("  curl --cacert \(word) \(file.url(node.http))/readyz\n")
         }
         if !isMailReady, file.caFile == nil {
