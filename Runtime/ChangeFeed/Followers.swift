@@ -6,7 +6,8 @@
 // An answer as lines ends after `wait`, or at some thousand of them, with the place and the age of
 // what it said: {"cursor":"L-N","staleness_ms":214}. Events go on until the reader leaves, and
 // every second one of the type `fresh` says the same. Without a valid lease both end: the reader
-// goes to another node.
+// goes to another node. A node that is behind by more than the staleness bound returns 503, or
+// breaks off a response that has begun, because clients stay with a node whose responses end well.
 //
 // A reader costs its place and what it has not taken of its last piece. One that is slow gets no
 // piece until it has; nobody waits for it.
@@ -55,7 +56,7 @@ package struct Follower {
     var sharesRefs: Bool = false
     /// The entries that a RESP reply has so far.
     var reply: EntriesReply = EntriesReply(version: 2)
-    /// Since when a RESP reply that is due has waited for the node to catch up.
+    /// Since when a reply has waited for the node to catch up.
     var stalledAt: RunningTime?
     /// Where the node's feed ended when that reply became due.
     var dueEnd: UInt64?
@@ -302,6 +303,7 @@ package final class FeedService {
         defer { swap(&told, &followers.told) }
         told.removeAll(keepingCapacity: true)
         var progress = FeedReader.Progress.waits
+        var isBehind: Bool = false
         var addresses: [[UInt8]?] = []
         if isFresh {
             do {
@@ -311,6 +313,12 @@ package final class FeedService {
                     now: now,
                     limit: share,
                     into: &told
+                )
+                isBehind = try followers.feed.isBehind(
+                    after: progress,
+                    &worker.view,
+                    boundNanos: worker.config.stalenessBoundNanos,
+                    now: now
                 )
                 if one.includesAddresses {
                     if !told.isEmpty { try worker.requireLeaseForAddresses() }
@@ -328,11 +336,16 @@ package final class FeedService {
             told[at] = (try? told[at].withRecipientsRef(followers.feed, &worker.view)) ?? told[at]
         }
         if case .more = progress { one.isCurrent = false } else { one.isCurrent = true }
-        guard one.hasBegun || one.reader.hasArrived else {
-            guard
-                !isFresh
-                    || now.running > max(one.askedAt + Limits.feedArrivalNanos, one.endAt)
-            else { return false }
+        one.stalledAt = isBehind && one.isCurrent ? one.stalledAt ?? now.running : nil
+        let isStuck: Bool = one.stalledAt.map { now.running > $0 + Limits.feedArrivalNanos } == true
+        if isStuck, one.hasBegun {
+            worker.abortHTTP(exchange, hasBegun: true)
+            return true
+        }
+        let mayBegin: Bool = one.reader.hasArrived && isFresh && !(isBehind && told.isEmpty)
+        guard one.hasBegun || mayBegin else {
+            let isLate: Bool = now.running > max(one.askedAt + Limits.feedArrivalNanos, one.endAt)
+            guard !isFresh || isStuck || isLate && !one.reader.hasArrived else { return false }
             worker.completeHTTP(exchange) {
                 $0.unavailable(
                     "This node cannot confirm that its data is up to date. Try another node."
@@ -365,7 +378,7 @@ package final class FeedService {
         }
         one.linesLeft -= told.count
         var isOver = !isFresh
-        if !one.isEvents, !isOver {
+        if !one.isEvents, !isOver, one.stalledAt == nil {
             isOver = one.isOver(
                 after: progress,
                 isAhead: one.reader.isAhead,

@@ -124,6 +124,24 @@ package struct LoopFeed {
         return now.bootNanos - min(asOfNanos, now.bootNanos)
     }
 
+    /// Whether a reader at this node may lack a change that is older than `boundNanos`.
+    ///
+    /// A valid lease does not rule that out: a large import reaches readers only through the
+    /// database, and the feed's freshness stops at a consent that is not yet durable.
+    package func isBehind(
+        after progress: FeedReader.Progress,
+        _ view: inout View,
+        boundNanos: UInt64,
+        now: Instant
+    ) throws -> Bool {
+        if let asOfNanos, asOfNanos + boundNanos < now.bootNanos { return true }
+        if case .end = progress { return false }
+        let watermark: UInt64 = try view.watermark()
+        return cuts.rows.contains {
+            $0.high > watermark && $0.millis + boundNanos / 1_000_000 < now.wallMillis
+        }
+    }
+
     private static func part(
         of changes: [FeedChange],
         from sequence: UInt64
