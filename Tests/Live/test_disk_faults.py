@@ -290,3 +290,17 @@ def test_every_role(mount: Mount, fresh: Fresh, role: str, fault: str, when: str
         node.run()
     clients.assert_healed(node, acknowledged)
     assert node.stop() == 0
+
+
+def test_doctor_reports_a_disk_without_inodes(mount: Mount, fresh: Fresh) -> None:
+    """The disk still has free bytes."""
+    disk = mount("n1")
+    node = fresh().node
+
+    def is_reported() -> bool:
+        return "0 % of the inodes of n1 are free" in str(node.status()["findings"])
+
+    disk.begin("no inodes")
+    eventually(is_reported, "the finding")
+    disk.end("no inodes")
+    eventually(lambda: not is_reported(), "the end of the finding")

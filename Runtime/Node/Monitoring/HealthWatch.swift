@@ -197,6 +197,10 @@ final class HealthWatch {
         } else if hasSizes, disk.f_bavail * 100 < disk.f_blocks * Limits.lowDiskPercent {
             let percent: UInt = disk.f_bavail * 100 / disk.f_blocks
             add(.warning, "disk_space", "\(percent) % of the disk of \(name) is free", freeSpace)
+        } else if hasSizes, disk.f_favail < disk.f_files / 100 * Limits.lowDiskPercent {
+            let percent: UInt = disk.f_favail / (disk.f_files / 100)
+            let next: String = "delete files on \(name) or grow its disk; see `df -i \(directory)`"
+            add(.warning, "disk_space", "\(percent) % of the inodes of \(name) are free", next)
         }
         if isDiskStalled {
             let next: String = "check it with `iostat -x 1 5` and `journalctl -k` on \(name)"
