@@ -54,6 +54,8 @@ listen: 127.0.0.1
 admin_listen: 127.0.0.1
 # IP address of a listener that serves only metrics and health checks.
 metrics_listen: "off"
+# Whether /metrics on the admin listener needs an admin key. It names all tenants.
+admin_metrics_auth: false
 # IP address of a plain listener that serves only the ACME challenges in acme_dir.
 acme_listen: "off"
 # IP address of the Postfix policy and socketmap listeners. Default: disabled.

@@ -182,9 +182,7 @@ package final class AdminService: HTTPService {
             answer.start(.ok)
             answer.send("text/plain; charset=utf-8", "alive\n")
         case .ready: ready(call, into: &answer)
-        case .metrics:
-            answer.start(.ok)
-            answer.send("text/plain; version=0.0.4; charset=utf-8", monitor.metricsPage().span)
+        case .metrics: metrics(into: &answer)
         case .openAPI:
             let text = AdminEndpoint.openAPIText
             answer.start(.ok)
@@ -197,6 +195,12 @@ package final class AdminService: HTTPService {
         }
     }
 
+    /// Responds with the metrics, which name all tenants.
+    package func metrics(into answer: inout HTTPAnswer) {
+        answer.start(.ok)
+        answer.send("text/plain; version=0.0.4; charset=utf-8", monitor.metricsPage().span)
+    }
+
     /// What an admin may ask.
     private func serve(
         _ route: AdminRoute,
@@ -206,11 +210,12 @@ package final class AdminService: HTTPService {
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         switch route {
-        case .live, .ready, .metrics, .openAPI, .page, .style, .script, .session, .logIn, .logOut,
+        case .live, .ready, .openAPI, .page, .style, .script, .session, .logIn, .logOut,
             .check, .suppressions, .history, .status, .members, .voters, .repairProgress, .streams,
             .topics, .traffic, .chart, .counts, .suppress, .consent, .preferences, .setPreferences,
             .recipients:
             throw Refused.noAdminPath
+        case .metrics: metrics(into: &answer)
         case .facts: try facts(call, into: &answer)
         case .forwarders, .endForwarders, .optOutTotals:
             return try relay(route, call, for: .admin(admin), exchange)
@@ -351,7 +356,8 @@ package final class AdminService: HTTPService {
     ) throws(Refused) -> (AdminEndpoint, Asker?) {
         let path = bytes.extracting(head.path.range)
         guard let route = AdminEndpoint.find(path, head.method) else { throw .noAdminPath }
-        let access = route.row.access
+        let isProtected: Bool = config.adminMetricsNeedKey && route == .route(.metrics)
+        let access: Access = isProtected ? .admin : route.row.access
         let text: [UInt8]? = keyText(head, bytes)
         let takesAPIKey: Bool = [.viewing, .supporting, .listingAddresses].contains(access)
         if takesAPIKey, route.needsMember, let text, catalog.isUnknownKey(text.span),

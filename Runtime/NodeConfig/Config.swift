@@ -29,6 +29,8 @@ public struct Config: Sendable {
     public var peerHost: String?
     /// The address that the metrics listener binds.
     public var metricsHost: String?
+    /// Whether `/metrics` on the admin listener requires an admin key.
+    public var adminMetricsNeedKey: Bool
     /// The address that the ACME listener binds.
     public var acmeHost: String?
     /// Absolute path of the web root with ACME challenges.
@@ -233,6 +235,7 @@ public struct Config: Sendable {
         respHost = try reader.host(.respListen, default: listenHost)
         peerHost = try reader.host(.peerListen, default: listenHost)
         metricsHost = try reader.host(.metricsListen, default: nil)
+        adminMetricsNeedKey = try reader.flag(.adminMetricsAuth)
         acmeHost = try reader.host(.acmeListen, default: nil)
         mailHost = try reader.host(.mailListen, default: nil)
         lmtpHost = try reader.host(.lmtpListen, default: nil)

@@ -24,6 +24,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case peerListen = "peer_listen"
     /// The address of the listener for metrics and health checks.
     case metricsListen = "metrics_listen"
+    /// Whether `/metrics` on the admin listener requires an admin key.
+    case adminMetricsAuth = "admin_metrics_auth"
     /// The address of the plain listener for ACME challenges.
     case acmeListen = "acme_listen"
     /// The web root with those challenges.

@@ -17,6 +17,7 @@ extension Config {
             isAdminExposed: isAdminOpen,
             hasBackupsOnDataDisk: false
         )
+        profile.hasKeylessMetrics = adminHost != nil && !adminMetricsNeedKey
         if address(of: .resp) != nil { profile.limitations.insert(.resp) }
         if address(of: .policy) != nil { profile.limitations.insert(.postfix) }
         if isCache { profile.limitations.insert(.cacheNode) }

@@ -25,6 +25,10 @@ extension AdminService {
         let tenants: [KnownTenant] = catalog.tenants(.active)
         let millis: UInt64 = now().wallMillis
         let unmet: [HealthFinding] = activePreconditions
+        let consoleKeys: [KnownKey] = catalog.keys { key in
+            !key.scopes.isDisjoint(with: [.view, .support]) && !key.isRevoked
+                && key.expiry(at: now()) == nil && catalog.tenant(key.tenant)?.isDeleted == false
+        }
         answer.json { json in
             json.beginObject()
             json.key("nodes")
@@ -35,9 +39,11 @@ extension AdminService {
                 json.field("public_url", profile.publicURL)
                 json.field("admin_exposed", profile.isAdminExposed)
                 json.field("backups_on_data_disk", profile.hasBackupsOnDataDisk)
+                json.field("keyless_metrics", profile.hasKeylessMetrics)
                 json.endObject()
             }
             json.endArray()
+            json.field("console_keys", consoleKeys.count)
             json.key("tenants")
             json.beginArray()
             for tenant in tenants {

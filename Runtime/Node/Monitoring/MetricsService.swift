@@ -20,6 +20,10 @@ final class MetricsService: HTTPService {
         into answer: inout HTTPAnswer
     ) -> Disposition {
         switch AdminRoute.find(bytes.extracting(head.path.range), head.method) {
+        // Prometheus needs no admin key here, whatever `admin_metrics_auth` says.
+        case .metrics where [.get, .head].contains(head.method):
+            admin.metrics(into: &answer)
+            return .answered
         case .metrics, .live, .ready:
             return admin.serve(head: head, bytes: bytes, exchange: exchange, into: &answer)
         default:

@@ -12,7 +12,14 @@ extension AdminRoute: DescribedRoutes {
         case .live: .live
         case .ready: .ready
         case .openAPI: .openAPI
-        case .metrics: Operation("Get metrics in the Prometheus format.", as: "text/plain")
+        case .metrics:
+            Operation(
+                "Get metrics in the Prometheus format; `admin_metrics_auth` requires an admin key.",
+                as: "text/plain",
+                .unauthorized,
+                .forbidden,
+                .unavailable
+            )
         case .page: Operation("Get the console's page.", as: "text/html")
         case .style: Operation("Get the console's style sheet.", as: "text/css")
         case .script: Operation("Get the console's script.", as: "text/javascript")

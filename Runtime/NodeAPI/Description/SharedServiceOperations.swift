@@ -51,11 +51,11 @@ extension Operation {
             "nodes": .list(
                 .object([
                     "name": .text, "public_url": .text, "admin_exposed": .flag,
-                    "backups_on_data_disk": .flag,
+                    "backups_on_data_disk": .flag, "keyless_metrics": .flag,
                 ])
             ),
             "tenants": .list(.object(["name": .text, "public_url": .text])),
-            "assumed_forwarders": .list(.text),
+            "assumed_forwarders": .list(.text), "console_keys": .count,
             "stoppable_streams": .list(.object(["tenant": .text, "name": .text, "class": .text])),
             "essential_with_topics": .list(.object(["tenant": .text, "name": .text])),
             "expiring_keys": .list(.object(["tenant": .text, "name": .text, "expires": .time])),

@@ -9,6 +9,8 @@ package struct Checkup: Sendable {
     )
 
     package let nodes: [Node]
+    /// The nodes whose admin port serves `/metrics` without a key, if tenants' staff have keys.
+    package let nodesShowingTenants: [String]
     /// The tenants that have a link URL of their own.
     package let tenants: [(name: String, publicURL: String)]
     /// The tenants that may have a forwarder which has not announced itself.
@@ -77,6 +79,8 @@ extension QuellClient {
         let json: JSONValue = try json(answer)
         func text(_ row: JSONValue, _ name: String) -> String { row[name]?.string ?? "" }
         guard let nodes = json["nodes"]?.array else { throw unexpected("nodes") }
+        let hasConsoleKeys: Bool = (json["console_keys"]?.integer ?? 0) > 0
+        let keyless: [JSONValue] = nodes.filter { $0["keyless_metrics"]?.bool == true }
         return Checkup(
             nodes: nodes.map { (row: JSONValue) -> Checkup.Node in
                 func flag(_ name: String) -> Bool { row[name]?.bool == true }
@@ -85,6 +89,7 @@ extension QuellClient {
                     flag("backups_on_data_disk")
                 )
             },
+            nodesShowingTenants: hasConsoleKeys ? keyless.map { text($0, "name") } : [],
             tenants: (json["tenants"]?.array ?? []).map {
                 (text($0, "name"), text($0, "public_url"))
             },

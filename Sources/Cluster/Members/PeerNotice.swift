@@ -32,6 +32,8 @@ public struct NodeProfile: Equatable, Sendable {
     public var isAdminExposed: Bool
     /// The node's only backups are on the disk of its data directory.
     public var hasBackupsOnDataDisk: Bool
+    /// The admin listener serves `/metrics` without a key, as in every release before 0.6.0.
+    public var hasKeylessMetrics: Bool = true
     /// Those of the node and of its cache nodes; sent since format 6.
     public var limitations: Limitations = []
     /// The node's findings; nil before format 5.
@@ -82,6 +84,7 @@ public enum PeerNotice: Equatable, Sendable {
             out.append(field: Array(profile.publicURL.utf8))
             var flags: UInt8 = profile.isAdminExposed ? 1 : 0
             if profile.hasBackupsOnDataDisk { flags |= 2 }
+            if !profile.hasKeylessMetrics { flags |= 32 }
             out.append(flags | profile.limitations.rawValue)
             profile.health?.encode(into: &out)
         case .wantLog(let number, let function):
@@ -161,6 +164,7 @@ public enum PeerNotice: Equatable, Sendable {
             isAdminExposed: flags & 1 != 0,
             hasBackupsOnDataDisk: flags & 2 != 0
         )
+        profile.hasKeylessMetrics = flags & 32 == 0
         profile.limitations = NodeProfile.Limitations(rawValue: flags)
         if cursor.offset < bytes.count { profile.health = try HealthReport(bytes, at: &cursor) }
         self = .profile(profile)

@@ -50,7 +50,20 @@ enum ExposureCheck {
         if !checkup.essentialWithTopics.isEmpty {
             found.append(essentialWithTopics(subject(checkup.essentialWithTopics)))
         }
+        if !checkup.nodesShowingTenants.isEmpty {
+            found.append(keylessMetrics(on: checkup.nodesShowingTenants))
+        }
         return found + notes(about: checkup) + preconditions(of: checkup)
+    }
+
+    private static func keylessMetrics(on nodes: [String]) -> Finding {
+        Finding(
+            kind: .note,
+            problem: "a tenant's staff can log in to the console, and on \(list(nodes)) its port "
+                + "shows the names and traffic of all tenants at /metrics without a key",
+            next: "set `admin_metrics_auth: true`, and scrape the port of `metrics_listen`",
+            cause: "keyless_metrics"
+        )
     }
 
     /// Every warning, and a few notes of each cause, however many tenants have rules.

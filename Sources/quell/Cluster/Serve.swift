@@ -68,6 +68,11 @@ struct Serve: ParsableCommand {
         help: "IP address of a listener for metrics and health checks. (default: off)"
     )
     var metricsListen: String?
+    @Option(
+        name: .long,
+        help: "Require an admin key for /metrics on the admin port: true or false. (default: false)"
+    )
+    var adminMetricsAuth: String?
     @Option(name: .long, help: "IP address of a plain listener for ACME challenges. (default: off)")
     var acmeListen: String?
     @Option(name: .long, help: "Web root from which ACME HTTP challenges are served.")
@@ -338,6 +343,7 @@ struct Serve: ParsableCommand {
             (.acmeListen, acmeListen), (.acmeFolder, acmeDir), (.tlsCert, tlsCert),
             (.tlsKey, tlsKey), (.tlsListeners, tlsListeners), (.tlsClientCA, tlsClientCA),
             (.tlsClientAuth, tlsClientAuth), (.tlsMinVersion, tlsMinVersion),
+            (.adminMetricsAuth, adminMetricsAuth),
         ]
         return Dictionary(
             uniqueKeysWithValues: given.compactMap { key, value in value.map { (key, $0) } }
