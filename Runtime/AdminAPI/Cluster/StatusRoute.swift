@@ -87,9 +87,10 @@ extension AdminService {
             json.endArray()
             json.key("functions")
             json.beginArray()
+            let own: String? = tenant.map { String(decoding: $0.name, as: UTF8.self) }
             for state in deploys.runtime.states {
-                let owner: [UInt8]? = FunctionName(state.name).tenant.map { Array($0.utf8) }
-                if !isForTenant || owner == nil || owner == tenant?.name { json.function(state) }
+                if let own, isForOtherTenant(state.name, than: own) { continue }
+                json.function(state)
             }
             json.endArray()
             json.endObject()

@@ -15,6 +15,7 @@ import pytest
 
 from api import Api, problem
 from cluster import DEADLINE, ROOT, Cluster, address, call, eventually, quell
+from scripts import deploy, needs_engine, project
 from statements import said
 
 PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
@@ -272,6 +273,29 @@ def test_another_tenants_key(tenants):
                 json.dumps({"stream": "*", **consent}), "application/json")
     problem(whole, 400)
     assert own.decision(reader) == "deny" and own.ids(reader) == ids
+
+
+@needs_engine
+def test_no_response_names_another_tenant(tenants, tmp_path):
+    """Except `/metrics`, which test_metrics_key.py covers. The function is named after it."""
+    tenants.run("tenant", "add", "rival")
+    manifest = ("capabilities: {stage: [suppress]}\nlimits: {staged_effects: 1, deadline_ms: 50}\n"
+                "callers: [{proof: function, tenant: rival}]")
+    source = 'export default { fetch: () => new Response("ok") };'
+    deploy(tenants.cluster, project(tmp_path, "rival-hook", source, manifest))
+    assert "rival" in ask(tenants.node.admin, "GET", "/v1/status", tenants.cluster.admin_key).text
+    deploys = tenants.run("key", "add", "ci", "--scopes", "deploy", "--functions", "greet").strip()
+    served = set()
+    for listener, port in (("public", tenants.node.http), ("admin", tenants.node.admin)):
+        for method, path, _ in tenants.operations(listener):
+            if method != "GET" or path == "/metrics":
+                continue
+            for key in (None, tenants.other, deploys):
+                answer = ask(port, method, path, key)
+                assert not re.search(r"\brival\b", answer.text), (path, answer)
+                if answer.status == 200:
+                    served.add(path)
+    assert served >= {"/v1/status", "/v1/functions", "/v1/traffic", "/v1/members"}
 
 
 def test_another_tenants_key_over_resp(tenants):
