@@ -272,7 +272,8 @@ package final class Catalog: Sendable {
     private let rejected: [SettingOwner: [String]]
     /// Whose signature makes an artifact worth running.
     package let deployers: [KnownDeployer]
-    /// Which version of a function serves, and the generation that says so; no banned one.
+    /// Which version of a function serves, and the generation that says so; no banned one, and
+    /// none of an erased tenant.
     package let activations: [(activation: Activation, generation: UInt64)]
     /// Below which paths functions may have their own, such as `/pages`.
     package let prefixes: [String]
@@ -390,7 +391,8 @@ package final class Catalog: Sendable {
         backupMillis = builder.backupMillis
         let banned = Set(builder.bans.map(\.digest))
         self.banned = banned
-        activations = builder.activations.map { ($0.activation.without(banned), $0.generation) }
+        activations = builder.activations.filter { !tenants.isErasedOwner(of: $0.activation.name) }
+            .map { ($0.activation.without(banned), $0.generation) }
     }
 
     /// Whether the cluster's settings agree in everything that `CatalogBuilder.part` reads.

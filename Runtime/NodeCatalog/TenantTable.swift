@@ -1,6 +1,7 @@
 // The tenants of a catalog, with an index so that no request has to look at all of them.
 
 import Cluster
+import FunctionHost
 import Suppression
 import Token
 
@@ -46,6 +47,12 @@ struct TenantTable: Sendable {
 
     /// In ascending order.
     func ids(_ trait: TenantTrait) -> [TenantID] { byTrait[trait] ?? [] }
+
+    /// Whether the function of this name belongs to an erased tenant.
+    func isErasedOwner(of function: String) -> Bool {
+        guard !ids(.erased).isEmpty, let owner = FunctionName(function).tenant else { return false }
+        return ids(.named(Array(owner.utf8))).contains { byID[$0]?.isErased == true }
+    }
 
     /// Adds, replaces or removes a tenant; adding many is fastest in ascending order.
     mutating func set(_ tenant: KnownTenant?, for id: TenantID) {

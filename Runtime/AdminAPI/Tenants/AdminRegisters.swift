@@ -29,7 +29,13 @@ extension AdminService {
     func endTenant(_ request: ItemRequest) throws -> Disposition {
         let tenant = try tenant(named: parameter(request.call, "tenant"), orDeleted: true)
         let erases: Bool = try asksForErasure(request.call)
-        return try delete(setting(of: tenant), named: text(tenant.name), erases: erases, request)
+        return try delete(
+            setting(of: tenant),
+            named: text(tenant.name),
+            erases: erases,
+            with: erases ? cleanup(after: tenant) : [],
+            request
+        )
     }
 
     func addTenant(_ request: ItemRequest) throws -> Disposition {

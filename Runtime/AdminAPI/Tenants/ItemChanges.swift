@@ -54,10 +54,12 @@ extension AdminService {
         _ own: Setting,
         named name: String,
         erases: Bool = false,
+        with more: [(Setting, final: Bool)] = [],
         _ request: ItemRequest
     ) throws -> Disposition {
         let id: UInt64 = now().wallMillis << 20 | UInt64.random(in: 0..<1 << 20)
-        return try carryOut(erases ? .erase : .delete(id: id), of: own, request) { writes in
+        let change: Deletions.Request = erases ? .erase : .delete(id: id)
+        return try carryOut(change, of: own, with: more, request) { writes in
             .object { json in
                 json.field("name", name)
                 json.field("deleted", true)

@@ -1,9 +1,11 @@
 // Erasure of a deleted tenant: `DELETE /v1/tenants?tenant=NAME&erase=true`.
 //
 // The order is a replicated setting, so it also reaches a node that was offline or is restored
-// later. Suppression records remain, as in the erasure of one recipient.
+// later. Suppression records remain, as in the erasure of one recipient. Each node drops the
+// functions named `TENANT/NAME` when it has the order.
 
 import Cluster
+import FunctionHost
 import NodeAPI
 import NodeCatalog
 import Servers
@@ -22,5 +24,28 @@ extension AdminService {
         }
         try catalog.require(.tenantErasure)
         return true
+    }
+
+    /// The settings that delete a tenant's branding, and the functions that verify its callers.
+    ///
+    /// Such a function has a name that all tenants share, so only its versions for this tenant are
+    /// deleted. It is removed if one of them is active, or the ban would activate an older version.
+    func cleanup(after tenant: KnownTenant) -> [(Setting, final: Bool)] {
+        let reach: TenantReach = .tenant(String(decoding: tenant.name, as: UTF8.self))
+        let versions: [ArtifactNotice] = deploys.machine.notices.filter {
+            FunctionName($0.name).tenant == nil && deploys.labels[$0.digest]?.reach == reach
+        }
+        // Final, so that it also replaces branding that this node has not received yet.
+        var settings: [(Setting, final: Bool)] = [
+            (.tenantValue(tenant.id, .pages(json: Array("{}".utf8))), final: true)
+        ]
+        for version in versions {
+            if catalog.activation(of: version.name)?.activation.digest == version.digest {
+                let removed: Activation = Activation(name: version.name, digest: nil, previous: nil)
+                settings.append((.function(removed), final: false))
+            }
+            settings.append((.ban(version.digest, name: version.name), final: true))
+        }
+        return settings
     }
 }

@@ -85,6 +85,7 @@ final class RolloutDoor: FunctionDeployments {
     // What the machine has heard of.
     private var knownGenerations: [String: (generation: UInt64, digest: ArtifactDigest?)] = [:]
     private var knownDeployers: [[UInt8]] = []
+    private var knownErasedCount: Int = 0
     private var knownVoters: UInt64 = 0
     private var knownCatalog: Catalog?
     private var knownLease: UInt64?
@@ -177,6 +178,7 @@ final class RolloutDoor: FunctionDeployments {
             step(.banned(catalog.banned))
             endOwnModules()
         }
+        if knownErasedCount != catalog.tenantsCount(.erased) { removeErasedFunctions() }
         var mustRetry = false
         for (activation, generation) in catalog.activations {
             let known = knownGenerations[activation.name]
@@ -195,6 +197,21 @@ final class RolloutDoor: FunctionDeployments {
             mustRetry = true
         }
         if mustRetry { step(.trusted) }
+    }
+
+    /// Stops the functions of erased tenants and deletes their files.
+    private func removeErasedFunctions() {
+        let names: [String] = catalog.tenants(.erased).map {
+            String(decoding: $0.name, as: UTF8.self)
+        }
+        knownErasedCount = names.count
+        step(.erased(tenants: Set(names)))
+        knownGenerations = knownGenerations.filter { !machine.isErased($0.key) }
+        for state in metrics.functions.withLock({ $0 }).states where machine.isErased(state.name) {
+            metrics.functions.withLock { $0 = $0.without(state.name) }
+            mustNote = true
+        }
+        postFunctions()
     }
 
     /// Ends what the configuration put here and is banned; the machine knows what was deployed.
@@ -322,7 +339,8 @@ final class RolloutDoor: FunctionDeployments {
             if let node { step(.spoiled(digest, from: node)) }
             tell(.unpublished(publishing.removeValue(forKey: digest) ?? [], why: why))
         case .version(let digest, let version, let workshop):
-            versions[digest] = version
+            // An artifact that was dropped during its preparation must not stay in memory.
+            if files[digest] != nil { versions[digest] = version }
             let runtime = metrics.functions.withLock { $0 }
             if runtime.workshop == nil, let state = runtime.states.first {
                 metrics.functions.withLock { $0 = $0.with(state, workshop) }

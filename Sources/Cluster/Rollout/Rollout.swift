@@ -46,6 +46,7 @@ public struct Rollout: Sendable {
     private(set) var left: [String: ArtifactDigest] = [:]
     /// Versions that no node may run any more. The set only grows.
     public internal(set) var banned: Set<ArtifactDigest> = []
+    private var erasedTenants: Set<String> = []
     var peers: [NodeID: [ArtifactDigest: ArtifactNotice]] = [:]
     /// Peers that sent something else under this name, or nothing: asked again after a while.
     var spoilers: [ArtifactDigest: Set<NodeID>] = [:]
@@ -178,6 +179,7 @@ public struct Rollout: Sendable {
             if voters.slot(of: cache) == nil { for one in seen { reports.fold(one, by: cache) } }
         case .vouched(let asOf): asOfNanos = asOf
         case .banned(let digests): ban(digests, into: &effects)
+        case .erased(let tenants): erase(tenants)
         case .voters(let set): voters = set
         case .asked(let ticket, let name, let proposal):
             let deadline: Deadline = Deadline(after: Limits.pollNanos, from: runningTime)
@@ -192,6 +194,27 @@ public struct Rollout: Sendable {
             default: false
             }
         settle(now: now, mayChangeArtifacts: !isReport, into: &effects)
+    }
+
+    /// Whether a function belongs to an erased tenant.
+    public func isErased(_ name: String) -> Bool {
+        !erasedTenants.isEmpty
+            && Rollout.owner(of: name).map { erasedTenants.contains(String($0)) } ?? false
+    }
+
+    /// Forgets the functions of these tenants; `forget` then drops their artifacts.
+    ///
+    /// It needs no lease, because an erasure is final and the tenant can send no mail.
+    private mutating func erase(_ tenants: Set<String>) {
+        erasedTenants = tenants
+        let names: [String] = Set(wanted.keys).union(running.keys).filter { isErased($0) }.sorted()
+        for name in names {
+            wanted[name] = nil
+            running[name] = nil
+            left[name] = nil
+            lacking.remove(name)
+        }
+        if let name = fetch?.notice.name, isErased(name) { fetch = nil }
     }
 
     private mutating func ticked(now: UInt64, into effects: inout [RolloutEffect]) {

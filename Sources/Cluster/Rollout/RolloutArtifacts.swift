@@ -128,7 +128,7 @@ extension Rollout {
         worthy.formUnion(left.values)
         let removed: Set<String> = Set(wanted.keys.filter(isRemoved))
         // What was removed has room while nobody else needs it.
-        let newestFirst: [ArtifactNotice] = known.sorted {
+        let newestFirst: [ArtifactNotice] = known.filter { !isErased($0.name) }.sorted {
             ($0.publishedMillis, $0.digest) > ($1.publishedMillis, $1.digest)
         }
         var counts: [String: Int] = [:]

@@ -184,6 +184,8 @@ public enum RolloutEvent: Equatable, Sendable {
     case vouched(asOfNanos: UInt64?)
     /// All versions that may not serve, those that were told before among them.
     case banned(Set<ArtifactDigest>)
+    /// The names of all erased tenants, whose functions no node keeps.
+    case erased(tenants: Set<String>)
     /// The voters in force.
     case voters(VoterSet)
     /// An operator wants something of a function.

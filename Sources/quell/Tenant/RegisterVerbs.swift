@@ -235,8 +235,9 @@ struct TenantVerb: ParsableCommand {
         @Flag(
             name: .long,
             help: """
-                Also erase its recipients' consent evidence, external IDs and history. Works for \
-                a tenant that is already deleted. The tenant can then never be restored.
+                Also erase its recipients' consent evidence, external IDs and history, and delete \
+                its branding and functions. Works for a tenant that is already deleted. The tenant \
+                can then never be restored.
                 """
         )
         var erase: Bool = false
@@ -248,6 +249,7 @@ struct TenantVerb: ParsableCommand {
             let erasure: String =
                 "This will permanently delete the tenant \(name), and erase its recipients' "
                 + "consent evidence, external IDs and history."
+                + Terminal.words(" Its branding and functions are deleted too.", piped: "")
             func effect() throws -> String {
                 try erase
                     ? erasure : options.deletion(of: "the tenant \(name)", until: "restore it")
