@@ -111,7 +111,8 @@ package final class AdminService: HTTPService {
         do {
             guard case (let route, _?) = try admitted(head, bytes) else { return .unread }
             switch route {
-            case .route(.backup): return .whole(limit: NodeAPI.Limits.batchBodyBytes)
+            case .route(.backup), .route(.people):
+                return .whole(limit: NodeAPI.Limits.batchBodyBytes)
             // An artifact is the largest thing that an admin sends.
             case .route(.functions), .route(.publish), .route(.remove):
                 return .whole(limit: Int(Cluster.Limits.artifactBytes))
@@ -217,7 +218,7 @@ package final class AdminService: HTTPService {
             throw Refused.noAdminPath
         case .metrics: metrics(into: &answer)
         case .facts: try facts(call, into: &answer)
-        case .forwarders, .endForwarders, .optOutTotals:
+        case .forwarders, .endForwarders, .optOutTotals, .exportTenant, .people:
             return try relay(route, call, for: .admin(admin), exchange)
         case .tellHead: return try tellHead(call, by: admin, exchange)
         case .trail: return try trail(call, exchange, into: &answer)

@@ -36,8 +36,9 @@ extension AdminService {
         case .team(let own, _): key = own
         case .admin(let admin):
             // A deleted tenant's recipients can still consent, and ask for access or erasure.
-            var isDataRequest: Bool = [.suppressions, .history, .consent, .optOutTotals]
-                .contains(route)
+            var isDataRequest: Bool = [
+                .suppressions, .history, .consent, .optOutTotals, .exportTenant, .people,
+            ].contains(route)
             if route == .suppress {
                 isDataRequest = try call.json()["reason"]?.string == Reason.erasure.name
             }

@@ -146,6 +146,12 @@ extension RecordRoutes {
 package struct Inclusions {
     package var exceptions: Bool = false
     package var addresses: Bool = false
+
+    /// Whether an export has a row for this record.
+    func exports(_ key: MarkKey, _ mark: Mark?) -> Bool {
+        !key.reason.holdsOnlyConsents || mark?.suppressions.isEmpty != true
+            || exceptions && key.reason.isException
+    }
 }
 
 extension Call {
@@ -224,26 +230,12 @@ final class ExportJob: StateJob {
             newest = key
             marks.append((key, mark))
         }
-        for (key, mark) in marks {
-            if key.reason.holdsOnlyConsents, mark?.suppressions.isEmpty == true,
-                !(includes.exceptions && key.reason.isException)
-            {
-                continue
-            }
+        for (key, mark) in marks where includes.exports(key, mark) {
             var row = try worker.row(key, mark, tenant, pepper: pepper, atSeconds: seconds)
             if includes.addresses {
                 row.address = try worker.storedAddress(of: key.person, tenant) ?? []
             }
-            // `since` stays when an opt-out is repeated, so an import compares consents with this.
-            let latest: UInt64? = mark?.suppressions.filter { $0.isLive(atSeconds: seconds) }
-                .map(\.time.wallMillis).filter { $0 > 0 }.max()
-            lines.appendJSON { json in
-                json.beginObject()
-                json.field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
-                json.members(ofRecord: row)
-                if let latest { json.field("latest", Timestamp.text(millis: latest)) }
-                json.endObject()
-            }
+            lines.appendJSON { $0.exported(row, mark, atSeconds: seconds) }
             lines.append(0x0A)
         }
         last = newest
@@ -251,6 +243,20 @@ final class ExportJob: StateJob {
         guard count < Limits.exportPerTurnCount else { return false }
         worker.finishHTTP(exchange)
         return true
+    }
+}
+
+extension JSONWriter {
+    /// One row of an export.
+    mutating func exported(_ row: ExportRow, _ mark: Mark?, atSeconds seconds: UInt64) {
+        // `since` stays when an opt-out is repeated, so an import compares consents with this.
+        let latest: UInt64? = mark?.suppressions.filter { $0.isLive(atSeconds: seconds) }
+            .map(\.time.wallMillis).filter { $0 > 0 }.max()
+        beginObject()
+        field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
+        members(ofRecord: row)
+        if let latest { field("latest", Timestamp.text(millis: latest)) }
+        endObject()
     }
 }
 

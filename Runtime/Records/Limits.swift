@@ -8,6 +8,10 @@ enum Limits {
     static let checkpointSilenceNanos: UInt64 = 60_000_000_000
     /// Marks of an export read in one turn: about 0.5 ms, and 64 KiB of answer.
     static let exportPerTurnCount = 256
+    /// Recipients of a tenant's export that one turn reads, with about ten lookups each.
+    static let historiesPerTurnCount: Int = 32
+    /// Bytes after which a page of that export ends: about 2,000 recipients.
+    static let historiesPageBytes: Int = 1 << 20
     /// Records that one page of recipients scans, in about 400 turns.
     static let recipientsScanCount: Int = 100_000
     /// Records after which such a page ends: about 600 KB of JSON.

@@ -237,13 +237,16 @@ extension QuellClient {
     }
 
     /// The body as a tree.
-    package func json(_ answer: Answer) throws(ClientError) -> JSONValue {
+    package func json(_ answer: Answer) throws(ClientError) -> JSONValue { try json(answer.body) }
+
+    /// A body, or one of its lines, as a tree.
+    func json(_ body: [UInt8]) throws(ClientError) -> JSONValue {
         var bounds = JSONLimits()
         bounds.bytes = limits.answerBytes
         // 10,000 links are 60,000 values; a node with a longer list is none of ours.
         bounds.values = 1_000_000
         do throws(JSONError) {
-            return try JSONValue(parsing: answer.body, limits: bounds)
+            return try JSONValue(parsing: body, limits: bounds)
         } catch {
             throw .malformedAnswer("\(endpoint.authority): the answer is not JSON: \(error)")
         }

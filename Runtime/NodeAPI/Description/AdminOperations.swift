@@ -30,6 +30,8 @@ extension AdminRoute: DescribedRoutes {
         case .endForwarders: .endForwarders
         case .check, .suppressions, .suppress, .consent, .history: person(method)
         case .optOutTotals: .optOutTotals
+        case .exportTenant: .exportTenant
+        case .people: person(method)
         case .facts: .facts
         case .tellHead: .tellHead
         case .trail: .trail
@@ -183,6 +185,7 @@ extension AdminRoute: DescribedRoutes {
             case .history: .history
             case .counts: .counts
             case .recipients: .recipients
+            case .people: .people
             case .preferences: .preferences
             case .setPreferences: .setPreferences
             default: .consent
@@ -617,6 +620,13 @@ extension Operation {
             ),
             "next": Shape.text.orNull,
         ]),
+        .notFound
+    )
+
+    fileprivate static let exportTenant: Operation = Operation(
+        "Export a page of a tenant's recipients with their records, history and consent evidence.",
+        query: [.ofTenant, Parameter("after", .text, "The `next` value of the previous page.")],
+        as: "application/x-ndjson",
         .notFound
     )
 

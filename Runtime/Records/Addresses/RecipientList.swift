@@ -13,6 +13,22 @@ import Token
 package import Wire
 package import WorkerCore
 
+extension Call {
+    /// A key after all records of the recipient whose hash is in `after`; nil for the first page.
+    func pageStart(of tenant: TenantID) throws -> MarkKey? {
+        try refuseRepeated("after")
+        guard let text = parameter("after"), !text.isEmpty else { return nil }
+        var bytes: [UInt8] = []
+        bytes.append(bigEndian: tenant.raw)
+        bytes += bytesOfHex(text) ?? []
+        bytes += repeatElement(0xFF, count: MarkKey.encodedBytes - MarkKey.personBytes)
+        guard let key = try? MarkKey(decoding: bytes.span) else {
+            throw Refused(.badRequest, "`after` must be the `next` value of the previous page.")
+        }
+        return key
+    }
+}
+
 /// The parameters of a request for a page.
 private struct RecipientQuery {
     /// A key after all records of the previous page.
@@ -26,16 +42,7 @@ private struct RecipientQuery {
             try call.refuseRepeated(name)
             return call.parameter(name)
         }
-        if let text = try value("after"), !text.isEmpty {
-            var bytes: [UInt8] = []
-            bytes.append(bigEndian: tenant.id.raw)
-            bytes += bytesOfHex(text) ?? []
-            bytes += repeatElement(0xFF, count: MarkKey.encodedBytes - MarkKey.personBytes)
-            guard let key = try? MarkKey(decoding: bytes.span) else {
-                throw Refused(.badRequest, "`after` must be the `next` value of the previous page.")
-            }
-            after = key
-        }
+        after = try call.pageStart(of: tenant.id)
         if let text = try value("limit") {
             let most: Int = NodeAPI.Limits.recipientsPageCount
             limit = Int(String(decoding: text, as: UTF8.self)) ?? 0

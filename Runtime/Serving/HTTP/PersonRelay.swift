@@ -73,6 +73,14 @@ struct RelayedRoutes {
             case .optOutTotals:
                 let job = try OptOutTotalsJob(call, of: tenant.id, relayed.exchange)
                 if jobs.begin(job, into: &answer) == .later { return }
+            case .exportTenant:
+                let disposition: Disposition =
+                    try jobs.exportTenant(call, of: tenant.id, relayed.exchange, into: &answer)
+                if disposition == .later { return }
+            case .people:
+                let disposition: Disposition = try AddressRoutes(worker: worker, jobs: jobs)
+                    .people(call, of: tenant, relayed.exchange, into: &answer)
+                if disposition == .later { return }
             case .recipients:
                 let disposition: Disposition =
                     try jobs.listRecipients(call, by: asker, relayed.exchange, into: &answer)

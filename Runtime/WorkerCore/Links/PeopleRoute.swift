@@ -33,7 +33,8 @@ extension AddressRoutes {
             return .answered
         }
         guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
-        jobs[exchange] = PeopleJob(exchange, addresses, streamClass, of: tenant.id)
+        let caller: Caller = Caller(door: call.door, exchange: exchange)
+        jobs[exchange] = PeopleJob(caller, addresses, streamClass, of: tenant.id)
         return .later
     }
 }
@@ -57,7 +58,8 @@ extension WorkerContext {
 
 /// More people than one turn digests.
 private final class PeopleJob: Job {
-    let exchange: Exchange
+    private let caller: Caller
+    var exchange: Exchange { caller.exchange }
     let tenant: TenantID
     var isWaiting = false
     var lastTurn: UInt64 = 0
@@ -66,21 +68,22 @@ private final class PeopleJob: Job {
     private let streamClass: StreamClass?
 
     init(
-        _ exchange: Exchange,
+        _ caller: Caller,
         _ addresses: [String],
         _ streamClass: StreamClass?,
         of tenant: TenantID
     ) {
         self.streamClass = streamClass
-        self.exchange = exchange
+        self.caller = caller
         self.addresses = addresses
         self.tenant = tenant
         people.reserveCapacity(addresses.count)
     }
 
     func step(on worker: WorkerContext) -> Bool {
-        guard let tenant = worker.catalog.tenant(tenant), !tenant.isDeleted else {
-            worker.completeHTTP(exchange) {
+        guard let tenant = worker.catalog.tenant(tenant), !tenant.isDeleted || caller.door == .admin
+        else {
+            worker.respond(to: caller) {
                 $0.problem(.unauthorized, detail: "The tenant was deleted.")
             }
             return true
@@ -88,7 +91,7 @@ private final class PeopleJob: Job {
         let piece = addresses[people.count...].prefix(NodeShared.Limits.checksPerTurnCount)
         people += worker.digests(of: piece, tenant)
         guard people.count == addresses.count else { return false }
-        worker.completeHTTP(exchange) { $0.people(self.people, self.streamClass) }
+        worker.respond(to: caller) { $0.people(self.people, self.streamClass) }
         return true
     }
 }

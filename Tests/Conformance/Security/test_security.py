@@ -194,6 +194,20 @@ def test_wrong_scope(tenants):
             refused(ask(tenants.node.admin, method, path, tenants.cluster.api_key), method, 401)
 
 
+def test_console_and_deploy_keys_open_no_admin_route(tenants):
+    """403, also where the request names the key's own tenant."""
+    deploys = tenants.run("key", "add", "cd", "--scopes", "deploy", "--functions", "greet").strip()
+    asked = set()
+    for method, path, operation in tenants.operations("admin"):
+        if operation["x-access"] == "an admin key":
+            asked.add(path)
+            for key, tenant in ((tenants.by_scope["view"], "demo"), (tenants.other, "other"),
+                                (tenants.by_scope["support"], "demo"), (deploys, "demo")):
+                answer = ask(tenants.node.admin, method, f"{path}?tenant={tenant}", key)
+                refused(answer, method, 403)
+    assert asked >= {"/v1/tenants/export", "/v1/people"}
+
+
 def test_admin_key_is_no_api_key(tenants):
     """401: the admin key opens no route of the public port."""
     for method, path, operation in tenants.operations("public"):
