@@ -64,28 +64,9 @@ extension AdminService {
             }
             json.endArray()
             json.key("stoppable_streams")
-            json.beginArray()
-            for tenant in tenants {
-                for stream in tenant.streams.all where isStoppable(stream, of: tenant) {
-                    json.beginObject()
-                    json.field("tenant", String(decoding: tenant.name, as: UTF8.self))
-                    json.field("name", String(decoding: stream.name, as: UTF8.self))
-                    json.field("class", stream.streamClass.name)
-                    json.endObject()
-                }
-            }
-            json.endArray()
+            json.streams(of: tenants, where: isStoppable)
             json.key("essential_with_topics")
-            json.beginArray()
-            for tenant in tenants {
-                for stream in tenant.streams.all where isEssentialWithTopics(stream, of: tenant) {
-                    json.beginObject()
-                    json.field("tenant", String(decoding: tenant.name, as: UTF8.self))
-                    json.field("name", String(decoding: stream.name, as: UTF8.self))
-                    json.endObject()
-                }
-            }
-            json.endArray()
+            json.streams(of: tenants, where: isEssentialWithTopics)
             json.key("unmet_preconditions")
             json.preconditions(unmet)
             json.key("expiring_keys")
@@ -117,5 +98,24 @@ extension AdminService {
             return catalog.has(.essentialStreams) && tenant.settings.essentialStreams.isEmpty
         case .essential: return false
         }
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func streams(
+        of tenants: [KnownTenant],
+        where isListed: (KnownStream, KnownTenant) -> Bool
+    ) {
+        beginArray()
+        for tenant in tenants {
+            for stream in tenant.streams.all where isListed(stream, tenant) {
+                beginObject()
+                field("tenant", String(decoding: tenant.name, as: UTF8.self))
+                field("name", String(decoding: stream.name, as: UTF8.self))
+                field("class", stream.streamClass.name)
+                endObject()
+            }
+        }
+        endArray()
     }
 }

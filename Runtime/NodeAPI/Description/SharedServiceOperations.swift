@@ -57,7 +57,9 @@ extension Operation {
             "tenants": .list(.object(["name": .text, "public_url": .text])),
             "assumed_forwarders": .list(.text), "console_keys": .count,
             "stoppable_streams": .list(.object(["tenant": .text, "name": .text, "class": .text])),
-            "essential_with_topics": .list(.object(["tenant": .text, "name": .text])),
+            "essential_with_topics": .list(
+                .object(["tenant": .text, "name": .text, "class": .text])
+            ),
             "expiring_keys": .list(.object(["tenant": .text, "name": .text, "expires": .time])),
             "unmet_preconditions": .list(.unmet),
         ])
