@@ -76,7 +76,7 @@ extension AdminService {
             own = .tenant(id, name: name, sealedPepper: pepper)
             keys = [(freshLinkKey(of: id, secret), final: false)]
         }
-        guard try body.flag("starter") else {
+        guard try body.formerlyIgnoredFlag("starter") else {
             return try add(own, with: keys, request, fields: fields)
         }
         return try addStarter(id, own, linkKeys: keys, request, fields: fields)
@@ -127,10 +127,11 @@ extension AdminService {
             }
         }
         let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
-        let isEssential: Bool? = body["essential"]?.bool
+        let makesEssential: Bool = try body.formerlyIgnoredFlag("essential")
+        // Only `POST /v1/essential` removes the setting, which exposes password resets.
+        let isEssential: Bool = makesEssential || tenant.settings.essentialStreams.contains(id)
         var more: [(Setting, final: Bool)] = []
-        // Until the cluster has the feature, no stream is essential, so `false` has nothing to do.
-        if try body.flag("essential") || isEssential == false && catalog.has(.essentialStreams) {
+        if makesEssential {
             var wanted: SettingRequest = SettingRequest(body)
             wanted.scope = Scope(stream: id, topic: .any)
             wanted.streamClass = streamClass
@@ -144,7 +145,10 @@ extension AdminService {
             json.field("name", name)
             json.field("id", String(id.raw, radix: 16))
             json.field("class", streamClass.name)
-            if let isEssential { json.field("essential", isEssential) }
+            if body["essential"] != nil { json.field("essential", isEssential) }
+            if isEssential, body["essential"]?.bool == false {
+                json.field("warning", "The stream stays essential; use POST /v1/essential.")
+            }
         }
     }
 
@@ -446,6 +450,18 @@ extension AdminService {
             json.endArray()
             json.endObject()
         }
+    }
+}
+
+extension JSONValue {
+    /// A flag whose member release 0.5.0 ignored, so programs may send any value in it.
+    ///
+    /// - Throws: 400 for a value such as `"true"`, whose sender would not get what it asked for.
+    fileprivate func formerlyIgnoredFlag(_ name: String) throws -> Bool {
+        guard let member = self[name] else { return false }
+        let word: String = (member.string ?? member.text).lowercased()
+        guard ["true", "t", "yes", "y", "on", "1"].contains(word) else { return false }
+        return try flag(name)
     }
 }
 

@@ -478,7 +478,7 @@ extension AdminRoute: DescribedRoutes {
                     ]
                 ),
                 ["tenant": .text, "name": .text, "id": .text, "class": .text],
-                optional: ["essential": .flag]
+                optional: ["essential": .flag, "warning": .text]
             )
         case .endStream: .endingItem([tenant, stream])
         case .topics:

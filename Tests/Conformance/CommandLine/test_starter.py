@@ -71,17 +71,29 @@ def test_the_starter_changes_no_tenant_that_is_in_use(one: Cluster, tenant: str)
 
 
 def test_creating_a_stream_honours_essential(one: Cluster, tenant: str) -> None:
-    """A repeat without the field keeps the setting, and a refusal creates no stream."""
+    """No repeat removes the setting, and a refusal creates no stream."""
     run(one, "tenant", "add", tenant)
     stream = {"tenant": tenant, "name": "account", "class": "transactional"}
     problem(post(one, "/v1/streams", tenant=tenant, name="offers", essential=True), 409)
     problem(post(one, "/v1/streams", **stream, essential="yes"), 400)
     assert not streams(one, tenant)
-    for more, kind in [({"essential": True}, "essential"), ({}, "essential"),
-                       ({"essential": False}, "transactional")]:
-        answer = post(one, "/v1/streams", **stream, **more)
-        assert answer.json().get("essential") == more.get("essential")
-        assert streams(one, tenant) == {"account": kind}
+    assert post(one, "/v1/streams", **stream, essential=False).json()["essential"] is False
+    assert post(one, "/v1/streams", **stream, essential=True).json()["essential"] is True
+    assert post(one, "/v1/streams", **stream).status == 200
+    kept = post(one, "/v1/streams", **stream, essential=False).json()
+    assert kept["essential"] is True and "/v1/essential" in kept["warning"]
+    assert streams(one, tenant) == {"account": "essential"}
+
+
+def test_values_that_were_ignored_still_are(one: Cluster, tenant: str) -> None:
+    """Release 0.5.0 accepted any value. Only a yes that would be lost is refused."""
+    for lost in ("true", 1):
+        problem(post(one, "/v1/tenants", name=tenant, starter=lost), 400)
+    for value in (None, "false", 0, "", "plan-b", {"seats": 3}):
+        assert post(one, "/v1/tenants", name=tenant, starter=value).status == 200
+        made = post(one, "/v1/streams", tenant=tenant, name="offers", essential=value)
+        assert made.json()["essential"] is False
+    assert streams(one, tenant) == {"offers": "marketing"}
 
 
 def test_a_topic_on_an_essential_stream(one: Cluster, tenant: str) -> None:
