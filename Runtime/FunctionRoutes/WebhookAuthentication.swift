@@ -151,7 +151,7 @@ extension FunctionService {
             }
             return FunctionCaller(tenant: tenant, sender: Sender(service: secret, of: tenant.id))
         }
-        throw refusal(name, after: trials, unset: unset)
+        throw refusal(name, call, after: trials, unset: unset)
     }
 
     /// Another tenant that the request may be for.
@@ -180,11 +180,19 @@ extension FunctionService {
     /// Logs and counts a request that fits none of the tenants that were tried.
     private func refusal(
         _ name: [UInt8],
+        _ call: Call,
         after trials: [SignatureTrial],
         unset: [CallerProof]
     ) -> Refused {
-        for secret in unset.compactMap(\.secret) {
-            functions.note(name, "refused a request without a key; \(secret) is not set")
+        if let named = call.parameter("tenant"), !unset.isEmpty,
+            worker.catalog.tenants(.named(named)).allSatisfy(\.isDeleted)
+        {
+            // The name is a stranger's text, so the log does not repeat it.
+            functions.note(name, "refused a request whose ?tenant= is unknown or deleted")
+        } else {
+            for secret in unset.compactMap(\.secret) {
+                functions.note(name, "refused a request without a key; \(secret) is not set")
+            }
         }
         for trial in trials {
             guard let advice = trial.tenants.compactMap(trial.missingCertificate).first else {

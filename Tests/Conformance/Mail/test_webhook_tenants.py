@@ -92,6 +92,15 @@ def test_a_shared_key_needs_the_tenant_in_the_url(platform: Platform) -> None:
     assert f"fits both {first} and {second}" in fn(platform.cluster, "logs", "webhook")
 
 
+def test_a_misspelled_tenant_is_logged_as_such(platform: Platform) -> None:
+    """The log blames the secret only for a tenant that exists."""
+    platform.expect(signing.Svix(b"any"), 401, [], "?tenant=dmeo")
+    log = fn(platform.cluster, "logs", "webhook")
+    assert "?tenant= is unknown" in log and "RESEND_SIGNING_SECRET is not set" not in log
+    platform.expect(signing.Svix(b"any"), 401, [], "?tenant=demo")
+    assert "RESEND_SIGNING_SECRET is not set" in fn(platform.cluster, "logs", "webhook")
+
+
 def test_more_tenants_than_the_node_tries(platform: Platform) -> None:
     """A tenant that is not tried loses no event, and its copy of a listed key is noticed."""
     signers = [signing.Svix(name.encode()) for name in platform.tenants]
