@@ -27,6 +27,8 @@ struct ImportIdentity {
     let tenant: UInt64
     /// Fingerprint of what the tenant's digests are made with.
     let pepper: UInt64
+    /// The tenant's streams, which the command line needs to read and describe a list.
+    let streams: [(name: String, isEssential: Bool)]
 }
 
 /// Why a row that could be read suppresses nobody; never holds a piece of the row.
@@ -91,6 +93,16 @@ enum RowOutcome {
 }
 
 extension KnownTenant {
+    /// The streams that the rows of a list can name.
+    var namedStreams: [(name: String, isEssential: Bool)] {
+        streams.all.map { (stream: KnownStream) -> (name: String, isEssential: Bool) in
+            (
+                String(decoding: stream.name, as: UTF8.self),
+                settings.essentialStreams.contains(stream.id)
+            )
+        }
+    }
+
     /// Whether a scope is all mail, or part of a transactional stream.
     func hasTransactionalMail(in scope: Scope) -> Bool {
         scope.stream == .any || !isStopped(by: .unsubscribe, in: scope)
@@ -148,6 +160,7 @@ extension ImportSession {
         json.field("reasons_left_out", reasonsLeftOut)
         json.field("refs_left_out", refsLeftOut)
         json.field("before_consent", beforeConsent)
+        json.field("imported_after_consent", importedAfterConsent)
         json.field("unknown_scopes", unknownScopes)
         json.field("expiring", expiring)
         json.field("exceptions", restoredExceptions)
@@ -169,6 +182,15 @@ extension ImportSession {
             json.field("cluster", hexText(identity.cluster))
             json.field("tenant", hexText(identity.tenant))
             json.field("pepper", hexText(identity.pepper))
+            json.key("tenant_streams")
+            json.beginArray()
+            for stream in identity.streams {
+                json.beginObject()
+                json.field("name", stream.name)
+                json.field("essential", stream.isEssential)
+                json.endObject()
+            }
+            json.endArray()
         }
         json.endObject()
     }

@@ -148,9 +148,7 @@ package final class ImportService {
         let skipsResubscribed = try call.isSwitchedOn("skip_resubscribed")
         if skipsResubscribed { try worker.needMarks() }
         options.skipsResubscribed = skipsResubscribed
-        options.isForEssentialStream = tenant.settings.essentialStreams.contains(
-            scope?.stream ?? .any
-        )
+        options.essentialStreams = tenant.namedStreams.filter { $0.isEssential }.map { $0.name }
         let takesDomainRules = try call.isSwitchedOn("domain_rules")
         if takesDomainRules { try worker.needDomainRules(tenant) }
         guard !takesDomainRules || undo == nil else {
@@ -163,7 +161,7 @@ package final class ImportService {
             scope: scope,
             reason: reason,
             isOfTransactional: !tenant.isStopped(by: .imported, in: scope ?? .tenant),
-            isOfEssential: options.isForEssentialStream,
+            isOfEssential: tenant.settings.essentialStreams.contains(scope?.stream ?? .any),
             isInferred: try call.isSwitchedOn("inferred"),
             options: options,
             skipsResubscribed: skipsResubscribed,
@@ -339,10 +337,14 @@ package final class ImportService {
         let millis = row.createdAtMillis ?? 0
         // What cannot be read shows no consent, so the row is suppressed.
         let latest: UInt64 = max(millis, row.person?.latestMillis ?? 0)
-        let consent = (try? laterConsent(key, after: latest)) ?? .absent
+        var consent: LaterConsent = (try? laterConsent(key, after: latest)) ?? .absent
         if consent == .whole, session.plan.skipsResubscribed {
             if !row.isAlternative { session.resubscribed.add(line: row.line) }
             return .skipped
+        }
+        // An import stores only the oldest date, so it may stand for a later opt-out as well.
+        if row.person?.isLatestImport == true {
+            consent = (try? laterConsent(key, after: millis)) ?? .absent
         }
         let complainedOf: Resolved? = session.block(besideComplaintIn: row, tenant)
         let alsoStopsStream: Bool = complainedOf != nil
@@ -383,7 +385,11 @@ package final class ImportService {
         }
         let isFirst = session.stage(record, standing: standing)
         guard isFirst, isNew, session.noteNew(key) else { return .already }
-        if consent != .absent, !row.isAlternative { session.beforeConsent.add(line: row.line) }
+        if consent == .whole, session.plan.skipsResubscribed {
+            if !row.isAlternative { session.importedAfterConsent.add(line: row.line) }
+        } else if consent != .absent, !row.isAlternative {
+            session.beforeConsent.add(line: row.line)
+        }
         return .accepted
     }
 
@@ -550,7 +556,8 @@ package final class ImportService {
         return ImportIdentity(
             cluster: worker.catalog.clusterID,
             tenant: tenant.raw,
-            pepper: known.digester.fingerprint
+            pepper: known.digester.fingerprint,
+            streams: known.namedStreams
         )
     }
 

@@ -174,6 +174,8 @@ final class ImportSession {
     var expiring = ListTally()
     var transactional = ListTally()
     var resubscribed = ListTally()
+    /// Exported rows that are older than a consent, and are kept because of a later import.
+    var importedAfterConsent: ListTally = ListTally()
     /// Rows that name an unknown stream or topic, and are stored for a whole stream instead.
     var unknownScopes: ListTally = ListTally()
     /// The exceptions of an export that wait for the end (ImportedExceptions.swift).

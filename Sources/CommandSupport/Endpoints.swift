@@ -23,7 +23,7 @@ package struct Endpoints: Sendable {
 
 extension Endpoints {
     /// The limits for `/readyz`: a stalled node must not hold up a command.
-    static var probing: ClientLimits {
+    package static var probing: ClientLimits {
         var limits: ClientLimits = ClientLimits()
         limits.answerMillis = 2_000
         return limits

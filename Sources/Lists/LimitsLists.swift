@@ -50,6 +50,10 @@ public enum ListLimits {
     static let namedLetters = 24
     /// Values of one column that are counted one by one; providers have up to some 10 states.
     static let shownValues = 16
+    /// Letters that a misspelling adds or drops; a wrong or a swapped letter counts as two.
+    static let misspelledEdits: Int = 2
+    /// A shorter value is that close to other words, as `no` is to `n`.
+    static let misspelledLetters: Int = 5
     /// Bytes of a value and of a column's name that a report shows; longer ones are free text.
     static let shownValueBytes = 48
     static let shownNameBytes = 128

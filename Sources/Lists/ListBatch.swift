@@ -72,6 +72,8 @@ public struct ExportedPerson: Equatable, Sendable {
     public let key: Range<Int>?
     /// When the opt-out was last written, in milliseconds since 1970; nil before release 0.6.0.
     public let latestMillis: UInt64?
+    /// That is the time of an import, so the recipient may have opted out only at the row's date.
+    public let isLatestImport: Bool
 }
 
 /// One row that was not read.
@@ -180,7 +182,8 @@ public struct ListBatch: Sendable {
                         topic: person.topic.map(copy),
                         isSuppressed: person.isSuppressed,
                         key: person.key.map(copy),
-                        latestMillis: person.latestMillis
+                        latestMillis: person.latestMillis,
+                        isLatestImport: person.isLatestImport
                     )
                 },
                 ref: row.ref.map(copy),

@@ -75,8 +75,8 @@ public struct ListOptions: Sendable {
     public var reason: Reason?
     /// The stream that the caller has named for rows without one; `*` is all mail.
     public var stream: String?
-    /// That stream is essential, so an unsubscribe must not pass for a block of it.
-    public var isForEssentialStream: Bool = false
+    /// The tenant's essential streams, in which an unsubscribe must not pass for a block.
+    public var essentialStreams: [String] = []
     /// Rows that are older than a consent will be skipped.
     public var skipsResubscribed: Bool = false
     /// A reason such as `GDPR` erases the recipient's data; otherwise it is left out.

@@ -99,13 +99,17 @@ extension ListStates {
             return options.noSuchColumn(missing.name, among: [])
         }
         if let column = invertedColumn {
-            let others: String? = column.conditions("where", options) {
-                $0.bytes != nil && $0.state.verdict != .allow
-            }
             return .needsChoice(
                 "--only names the rows to deny, but its value in `\(column.name)` is a "
                     + "subscription, so the recipients who left would get the mail. To mail the "
-                    + "subscribers, \(others.map { "replace it with \($0)" } ?? "leave it out")"
+                    + "subscribers, \(choiceOfSubscribers)"
+            )
+        }
+        if let (column, wanted, seen) = misspelling {
+            return .needsChoice(
+                "no row\(isWhole ? "" : " so far") has the value `\(wanted)` in `\(column.name)`, "
+                    + "so the opt-outs with `\(seen)` would be missed. Replace that condition with "
+                    + column.condition("only", options, seen)
             )
         }
         if options.isStrict, let doubt = scopeNotes.doubt { return .needsChoice(doubt) }
@@ -139,6 +143,32 @@ extension ListStates {
                 + "To select the rows by other values alone, pass "
                 + options.spelled("only", "COLUMN=VALUE")
         )
+    }
+
+    /// How to deny the other rows of an audience in which `only` names the subscribers.
+    private var choiceOfSubscribers: String {
+        // `only` must name every opt-out, but a strict reader refuses `where` beside a doubt.
+        for option in options.isStrict ? ["only", "where"] : ["where"] {
+            var flags: [String?] = []
+            for column in columns {
+                let isInverted: Bool = column.namesSubscription
+                func denies(_ value: StateColumn.Value) -> Bool {
+                    if isInverted {
+                        return value.state.verdict != .allow
+                            && (value.bytes != nil || option == "only")
+                    }
+                    // `state=disabled` may describe the customer's login.
+                    let isAccount: Bool = column.role.kind == .region && value.state.reason == nil
+                    return value.isMatch || value.isOptOutSign
+                        || option == "only" && value.state.verdict == .stop && !isAccount
+                }
+                guard column.values.contains(where: denies) else { continue }
+                flags.append(column.conditions(option, options, for: denies))
+            }
+            if flags.isEmpty || flags.contains(nil) { continue }
+            return "replace your conditions with " + flags.compactMap { $0 }.joined(separator: " ")
+        }
+        return "leave it out"
     }
 
     /// How to select the most likely reading of a refused list; nil if the values suggest none.
@@ -249,12 +279,8 @@ extension ListStates {
     fileprivate var conditionWarnings: [String] {
         var found: [String] = []
         for column in columns where !column.wanted.isEmpty {
-            for value in column.wanted {
-                let isSeen: Bool = column.values.contains { seen in
-                    let isExact: Bool = seen.bytes != nil && value != "*" && !value.isEmpty
-                    return seen.isMatch && (!isExact || seen.label.lowercased() == value)
-                }
-                if !isSeen { found.append("no row has the value `\(value)` in `\(column.name)`") }
+            for value in column.unseenWanted {
+                found.append("no row has the value `\(value)` in `\(column.name)`")
             }
             if options.isExclusive { continue }
             for value in column.values where value.state.verdict == .stop && value.skippedCount > 0

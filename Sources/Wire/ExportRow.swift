@@ -45,6 +45,8 @@ public struct ExportRow: Sendable {
     public var overrides: (stream: [UInt8]?, reason: Reason, isActive: Bool)?
     /// When an import stopped the mail again, if a consent is later than the imported date.
     public var stoppedSinceMillis: UInt64?
+    /// When the newest opt-out in effect was written, and whether an import gave it an older date.
+    public var latest: (millis: UInt64, isImport: Bool)?
     /// The stored address; empty is written as null, and nil leaves the field out.
     public var address: [UInt8]?
 
@@ -77,19 +79,27 @@ public struct ExportRow: Sendable {
 }
 
 extension [UInt8] {
-    /// Appends a row and its LF: at most some 830 bytes and 90 an id.
+    /// Appends a row and its LF: at most some 890 bytes and 90 an id.
     public mutating func appendExportRow(_ row: ExportRow) {
-        appendJSON { json in
-            json.beginObject()
-            json.field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
-            json.members(ofRecord: row)
-            json.endObject()
-        }
+        appendJSON { $0.exportRow(row) }
         append(0x0A)
     }
 }
 
 extension JSONWriter {
+    /// A row as one object.
+    public mutating func exportRow(_ row: ExportRow) {
+        beginObject()
+        field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
+        members(ofRecord: row)
+        if let (millis, isImport) = row.latest {
+            key("latest")
+            time(millis: millis)
+            if isImport { field("latest_is_import", true) }
+        }
+        endObject()
+    }
+
     /// The members of a row after `recipient`.
     public mutating func members(ofRecord row: ExportRow) {
         name("stream", row.stream)

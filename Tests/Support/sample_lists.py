@@ -98,6 +98,17 @@ FLAGGED: dict[str, tuple[str, str, Record]] = {
     "topics beside ignored streams": (
         "email,stream,list,reason\nLEFT,outbound,news,unsubscribe",
         "stream=marketing&stream_column=none&topic_column=list", NEWS),
+    "a renamed stream column": (
+        "email,Kind,Theme,reason,since\nLEFT,marketing,news,unsubscribe,2026-03-01T09:00:00.000Z",
+        "stream=*&topic_column=Theme", NEWS),
+    "topics for all mail": (
+        "email,id,list\nLEFT,41,news", "stream=*&topic_column=list&reason=unsubscribe", MARKETING),
+    "topics for all mail in JSON": (
+        '{"email":"LEFT","list":"news","reason":"unsubscribe"}', "stream=*&topic_column=list",
+        MARKETING),
+    "ignored streams for all mail": (
+        "email,Kind,list,reason\nLEFT,marketing,news,unsubscribe",
+        "stream=*&stream_column=none&topic_column=list", MARKETING),
     "a number in a note": (
         NOTE("450 Mails im Jahr sind zu viel"), "stream=*&reason=unsubscribe", MARKETING),
     "a number in a note beside a state": (
@@ -114,6 +125,10 @@ FLAGGED: dict[str, tuple[str, str, Record]] = {
     "an essential answer": ("email,opted_out\nLEFT,yes", "stream=login", MARKETING),
     "an essential date": ("email,unsubscribed_at\nLEFT,2026-03-01", "stream=login", MARKETING),
     "an essential consent": ('{"email":"LEFT","subscribed":false}', "stream=login", MARKETING),
+    "an essential stream in a column": (
+        "email,stream,topic,unsubscribed\nLEFT,login,*,true", "", MARKETING),
+    "an essential stream in JSON": (
+        '{"email":"LEFT","stream":"login","topic":"*","unsubscribed":true}', "", MARKETING),
     "a block of an essential stream": (
         "email,blocked\nLEFT,true", "stream=login", ("login", "*", "manual")),
     "a block beside an unsubscribe": (

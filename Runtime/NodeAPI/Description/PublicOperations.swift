@@ -448,7 +448,8 @@ extension Shape {
             "refs_left_out": tally, "copy_to_stream": flag, "essential": flag,
             "streams": list(text),
             "domain_rules": count, "before_consent": tally, "resubscribed": tally,
-            "unknown_scopes": tally,
+            "unknown_scopes": tally, "imported_after_consent": tally,
+            "tenant_streams": list(object(["name": text, "essential": flag])),
             "expiring": tally, "stops_transactional": tally, "exceptions": tally,
             "warnings": list(text),
             "decisions": list(

@@ -9,8 +9,7 @@ package struct ImportRun {
     private var options: ImportOptions
     private let doors: Endpoints
     private let place: ImportPlace?
-    /// `--stream` names an essential stream.
-    private let isEssential: Bool
+    private let streams: ImportStreams
     let meter: Meter
     private(set) var journal: ImportJournal
     /// What earlier runs had done.
@@ -20,6 +19,8 @@ package struct ImportRun {
     private var hasSent: Bool = false
     /// Rows of this run that name an unknown stream or topic.
     private var unknownScopes: LeftOut = LeftOut()
+    /// Rows of this run that `--skip-resubscribed` keeps because of a later import.
+    private var importedAfterConsent: LeftOut = LeftOut()
     private var streamOption: StreamOption = StreamOption()
     /// What was read from which column.
     private(set) var summary = ""
@@ -38,7 +39,7 @@ package struct ImportRun {
         self.options = options
         self.doors = doors
         var client: QuellClient?
-        let (place, id, warnings, isEssential) = try doors.insist(&client, while: { true }) {
+        let (place, id, warnings, streams) = try doors.insist(&client, while: { true }) {
             open throws(ClientError) in
             try open.importTarget(
                 stream: options.stream,
@@ -48,7 +49,7 @@ package struct ImportRun {
         }
         for warning in warnings { note("quell: warning: \(warning)") }
         self.place = place
-        self.isEssential = isEssential
+        self.streams = streams
         if options.skipResubscribed {
             let isAble = try doors.insist(&client, while: { true }) { open throws(ClientError) in
                 try open.skipsResubscribed()
@@ -141,7 +142,7 @@ package struct ImportRun {
     /// - Returns: false when it did, and the list must be sent from its first row.
     mutating func send() throws -> Bool {
         var choices: RowChoices = options.choices
-        choices.isForEssentialStream = isEssential && options.stream == choices.stream
+        if options.stream == choices.stream { choices.essentialStreams = streams.essential }
         let reader = try ListReader(
             path: options.file,
             column: options.column,
@@ -256,6 +257,7 @@ package struct ImportRun {
         }
         unanswered.removeFirst()
         unknownScopes.add(answer.unknownScopes)
+        importedAfterConsent.add(answer.importedAfterConsent)
         now.add(piece, answer)
         journal.write(total)
         meter.show(rows: total.rows, since: earlier.rows, bytes: piece.readBytes)
@@ -279,7 +281,16 @@ package struct ImportRun {
                         + "in --stream: this tenant does not have the row's stream or topic"
                 )
             }
-            streamOption.report(written: total.streams ?? [])
+            if importedAfterConsent.count > 0 {
+                let rows: String = Terminal.count(importedAfterConsent.count, "row")
+                note(
+                    "\(options.file):\(importedAfterConsent.line): warning: \(rows) suppressed "
+                        + "although `since` is before the recipient's consent: the exporting "
+                        + "cluster imported the opt-out after that consent, and cannot tell "
+                        + "whether the recipient repeated it"
+                )
+            }
+            streamOption.report(written: total.streams ?? [], known: streams.all)
         }
         guard !options.json else {
             return Terminal.write(

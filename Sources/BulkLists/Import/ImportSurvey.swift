@@ -5,16 +5,27 @@ import ClientBulk
 package import CommandSupport
 import Foundation
 
-/// Reads a list as an import would, and sends nothing.
+/// Reads a list as an import would, and sends none of its rows.
 package struct ImportSurvey {
     private let options: ImportOptions
+    private var choices: RowChoices
 
     private var file: String { options.file }
     /// For rows that name none.
     private var reason: String { options.reason ?? "import" }
 
-    /// Takes the options of the import to preview.
-    package init(_ options: ImportOptions) { self.options = options }
+    /// Takes the options of the import to preview, and asks the nodes for the essential streams.
+    package init(_ options: ImportOptions, _ nodes: Endpoints? = nil) {
+        self.options = options
+        choices = options.choices
+        guard let nodes, options.reason ?? "import" == "import" else { return }
+        do throws(Failure) {
+            choices.essentialStreams = try nodes.call(limits: Endpoints.probing) {
+                client throws(ClientError) in
+                try client.importTarget(stream: nil, topic: "*", reason: nil).streams.essential
+            }
+        } catch { note("note: this preview takes no stream for essential: \(error.description)") }
+    }
 
     /// Prints what the list contains; returns the exit code, or nil for success.
     package func run() throws -> FailureCode? {
@@ -53,7 +64,7 @@ package struct ImportSurvey {
                 ref: options.refColumn,
                 format: options.format,
                 checksAddresses: true,
-                choices: options.choices
+                choices: choices
             )
         } catch { throw Failure(.rejectedRows, error.description) }
     }

@@ -59,13 +59,13 @@ struct StreamOption {
         namedStreams.formUnion(piece.namedStreams)
     }
 
-    /// Names the streams that an address export was stored in, and those that it was not.
-    func report(written: Set<String>) {
+    /// Names the streams that an address export was stored in, and those that the tenant lacks.
+    func report(written: Set<String>, known: Set<String>) {
         guard !written.isEmpty else { return }
         note("streams written: \(written.sorted().joined(separator: ", "))")
-        let unwritten: [String] = namedStreams.subtracting(written.union([""])).sorted().map(
-            Terminal.column
-        )
+        // A stream that exists gets no record if its rows, such as bounces, apply to all mail.
+        let unwritten: [String] = namedStreams.subtracting(written.union(known).union([""]))
+            .sorted().map(Terminal.column)
         guard copiesRows || mayGuess, !unwritten.isEmpty else { return }
         note(
             "quell: warning: nothing was stored in these streams of the export: "

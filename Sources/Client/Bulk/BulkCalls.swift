@@ -23,6 +23,8 @@ public struct ImportAnswer: Sendable {
     public internal(set) var resubscribed = LeftOut()
     /// Rows that name an unknown stream or topic, and are stored for a whole stream instead.
     package internal(set) var unknownScopes: LeftOut = LeftOut()
+    /// Exported rows that are older than a consent, and are kept because of a later import.
+    package internal(set) var importedAfterConsent: LeftOut = LeftOut()
     /// Rows whose suppression expires.
     public internal(set) var expiring = LeftOut()
     /// Rows that stop transactional mail.
@@ -46,6 +48,14 @@ public struct ImportPlace: Codable, Equatable, Sendable {
     public let pepper: String
 }
 
+/// The streams of the tenant that gets the rows.
+package struct ImportStreams: Sendable {
+    /// Empty from a node before release 0.6.0.
+    package fileprivate(set) var all: Set<String> = []
+    /// Such a node tells this only of the request's stream.
+    package fileprivate(set) var essential: [String] = []
+}
+
 extension QuellClient {
     /// Asks where rows would go, and whether they may; nothing is imported.
     ///
@@ -59,13 +69,13 @@ extension QuellClient {
         return (found.place, found.id, found.warnings)
     }
 
-    /// The same, and whether the stream is essential.
+    /// The same, and the tenant's streams.
     package func importTarget(
         stream: String?,
         topic: String,
         reason: String?
     ) throws(ClientError) -> (
-        place: ImportPlace?, id: String?, warnings: [String], isEssential: Bool
+        place: ImportPlace?, id: String?, warnings: [String], streams: ImportStreams
     ) {
         var body = PieceBody.addresses()
         body.bytes = Array("address\n".utf8)
@@ -75,10 +85,17 @@ extension QuellClient {
         let json = try ask(request(body, scope))
         guard let cluster = json["cluster"]?.string, let tenant = json["tenant"]?.string,
             let pepper = json["pepper"]?.string
-        else { return (nil, nil, [], false) }
+        else { return (nil, nil, [], ImportStreams()) }
+        var streams: ImportStreams = ImportStreams()
+        if let stream, json["essential"]?.bool == true { streams.essential = [stream] }
+        for one in json["tenant_streams"]?.array ?? [] {
+            guard let name = one["name"]?.string else { continue }
+            streams.all.insert(name)
+            if one["essential"]?.bool == true { streams.essential.append(name) }
+        }
         return (
             ImportPlace(cluster: cluster, tenant: tenant, pepper: pepper), json["id"]?.string,
-            json["warnings"]?.array?.compactMap(\.string) ?? [], json["essential"]?.bool == true
+            json["warnings"]?.array?.compactMap(\.string) ?? [], streams
         )
     }
 
@@ -177,6 +194,7 @@ extension QuellClient {
         answer.beforeConsent = body.tally(json["before_consent"])
         answer.exceptions = body.tally(json["exceptions"])
         answer.unknownScopes = body.tally(json["unknown_scopes"])
+        answer.importedAfterConsent = body.tally(json["imported_after_consent"])
         answer.expiring = body.tally(json["expiring"])
         answer.transactional = body.tally(json["stops_transactional"])
         answer.resubscribed = body.tally(json["resubscribed"])
@@ -250,6 +268,8 @@ extension ImportAnswer {
         rejected += next.rejected
         skipped.add(next.skipped)
         beforeConsent.add(next.beforeConsent)
+        importedAfterConsent.add(next.importedAfterConsent)
+        unknownScopes.add(next.unknownScopes)
         expiring.add(next.expiring)
         exceptions.add(next.exceptions)
         transactional.add(next.transactional)

@@ -309,10 +309,8 @@ extension PieceBody {
             written.overrides = (stream, reason.answered, true)
         }
         if !row.address.isEmpty { written.address = copy(row.address) }
+        if let millis = person.latestMillis { written.latest = (millis, person.isLatestImport) }
         bytes.appendExportRow(written)
-        guard let latest = person.latestMillis else { return }
-        bytes.removeLast("}\n".utf8.count)
-        bytes.append(contentsOf: ",\"latest\":\"\(Timestamp.text(millis: latest))\"}\n".utf8)
     }
 }
 

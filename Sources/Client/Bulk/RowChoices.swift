@@ -25,8 +25,8 @@ public struct RowChoices: Sendable {
     public var isForAllMail: Bool = false
     /// The stream of rows that name none.
     package var stream: String?
-    /// That stream is essential.
-    package var isForEssentialStream: Bool = false
+    /// The tenant's essential streams.
+    package var essentialStreams: [String] = []
     /// Rows that are older than a consent will be skipped.
     package var skipsResubscribed: Bool = false
     /// A reason such as `GDPR` erases the recipient's data.

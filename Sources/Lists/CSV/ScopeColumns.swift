@@ -106,16 +106,11 @@ struct ScopeColumns: Sendable {
             names?.texts.contains { CSVLayout.isSame($0, name) } == true
         }
         hasSince = isNamed("since")
-        var stream: Int? = try find(options.streamColumn, .stream)
-        if stream == nil, options.namesTopics, options.stream != nil {
-            guard let topic = try find(options.topicColumn, .topic) else { return }
-            guard !options.isForAllMail else {
-                throw options.incompleteScope(title(topic), isTopic: true)
-            }
-            roles[topic] = .topic
+        if options.ignoresScopes {
+            notes.warnings = options.topicsWithoutStream
             return
         }
-        if options.streamColumn == ListOptions.noColumn { return }
+        var stream: Int? = try find(options.streamColumn, .stream)
         var topic: Int? = try find(options.topicColumn, .topic)
         let named: [Int] = [stream, topic].compactMap { $0 }
         let reasons: [Int] = known.indices.filter {
@@ -133,6 +128,21 @@ struct ScopeColumns: Sendable {
         // In an export, the stream and the topic stand between the address and the reason.
         let end: Int = reason ?? (known.firstIndex(of: .address) ?? 0) + 3
         let second: Int = topic ?? stream.map { $0 + 1 } ?? end - 1
+        if stream == nil, options.namesTopics, options.stream != nil, let topic {
+            let looksExported: Bool = options.streamColumn == nil && (reason != nil || hasSince)
+            let exported: Int? = looksExported ? renamed(topic - 1) : nil
+            // `*` has no topics, so it does not replace the renamed stream column of an export.
+            if exported == nil || !options.isForAllMail {
+                roles[topic] = .topic
+                notes.warnings = options.topicsWithoutStream
+                guard let exported else { return }
+                notes.warnings.append(
+                    "column `\(title(exported))` is not read. If it has each row's stream, pass "
+                        + options.spelled("stream-column", title(exported))
+                )
+                return
+            }
+        }
         stream = stream ?? renamed(second - 1)
         let wantsTopic: Bool = options.topicColumn != ListOptions.noColumn
         if wantsTopic { topic = topic ?? renamed(second) }
@@ -194,6 +204,20 @@ extension ListOptions {
 
     /// The caller has named a column of topics.
     var namesTopics: Bool { topicColumn != nil && topicColumn != Self.noColumn }
+
+    /// The caller has said that all rows get the same stream and topic.
+    var ignoresScopes: Bool {
+        streamColumn == Self.noColumn && (!namesTopics || stream == nil || isForAllMail)
+    }
+
+    /// The warning, if one is due, for a list that has no streams for the caller's topic column.
+    var topicsWithoutStream: [String] {
+        guard namesTopics, isForAllMail else { return [] }
+        return [
+            "the topics are not kept, because the stream `*` has none. To keep them, pass "
+                + "\(spelled("stream", "NAME")) or \(spelled("stream-column", "NAME"))"
+        ]
+    }
 
     /// The doubt about columns called `stream` or `topic` that are not read; nil if there is none.
     ///

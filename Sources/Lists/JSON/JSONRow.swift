@@ -165,6 +165,9 @@ struct JSONRow: Sendable {
             let latest = members.first(where: { $0.name == "latest" })?.value.string
         {
             picks[.latest] = Pick(text: latest, rank: 0)
+            cells.isLatestImport = members.contains {
+                $0.name == "latest_is_import" && $0.value.bool == true
+            }
         }
         // An exception that has ended is skipped like a removed suppression.
         if picks[.overriddenReason] != nil,
@@ -189,7 +192,7 @@ struct JSONRow: Sendable {
         let options: ListOptions = states.options
         let ignoresStreams: Bool = options.streamColumn == ListOptions.noColumn
         let mayLackStream: Bool = options.namesTopics && options.stream != nil
-        let isIgnored: Bool = options.isAudience || ignoresStreams && !mayLackStream
+        let isIgnored: Bool = options.isAudience || options.ignoresScopes
         guard hasScopes != false else {
             // The first row decides for the whole list, so the caller must hear of a later scope.
             if !isIgnored, states.scopeNotes.doubt == nil,
@@ -206,6 +209,7 @@ struct JSONRow: Sendable {
         let topic: JSONMember? = member(options.topicColumn, "topic")
         if hasScopes == nil {
             cells.hasSince = member(nil, "since") != nil
+            if stream == nil { states.scopeNotes.warnings += options.topicsWithoutStream }
             let named: [JSONMember] = [stream, topic].compactMap { $0 }
             let hasNames: Bool = named.allSatisfy { ColumnContent.isName($0.value.string ?? "") }
             let isChosen: Bool = options.streamColumn != nil || options.topicColumn != nil

@@ -70,6 +70,8 @@ struct RowCells: Sendable {
     var statesExpiry: Bool = false
     /// The row has the JSON member `"verbatim":true`.
     var isVerbatim: Bool = false
+    /// The row has the JSON member `"latest_is_import":true`.
+    var isLatestImport: Bool = false
 
     /// Where the text of a cell lies; empty for a cell that is not there.
     subscript(_ role: CellRole) -> Range<Int> { places[role.rawValue] }
@@ -94,6 +96,7 @@ struct RowCells: Sendable {
 
     mutating func removeAll() {
         isVerbatim = false
+        isLatestImport = false
         attributes = nil
         text.removeAll(keepingCapacity: true)
         places = InlineArray(repeating: 0..<0)
@@ -266,7 +269,7 @@ struct PeopleReader: Sendable {
         }
         if reason == nil, isJudged, states.options.reason ?? .imported == .imported {
             // Any other stop in the row may be a deliberate block, which an unsubscribe is not.
-            if states.options.isForEssentialStream, Set(states.reasonsOfStops) == [.unsubscribe] {
+            if isForEssentialStream(cells), Set(states.reasonsOfStops) == [.unsubscribe] {
                 reason = .unsubscribe
             } else if states.options.isForAllMail, states.reasonsOfStops.contains(.manual) {
                 inferredBlocks.add(line: line)
@@ -346,7 +349,11 @@ struct PeopleReader: Sendable {
         if isWidened, !cells.text[cells[.stream]].elementsEqual("*".utf8) {
             widened.add(line: line)
         }
-        let isFromRequest: Bool = isWidened || cells.hasOnlyTopic
+        // The block of one topic must not become a block of all mail, so its row has no stream.
+        let isTopicBlock: Bool =
+            states.options.isForAllMail && reason == .manual && !cells[.topic].isEmpty
+            && !cells.text[cells[.topic]].elementsEqual("*".utf8)
+        let isFromRequest: Bool = isWidened || cells.hasOnlyTopic && !isTopicBlock
         let stream: Range<Int>
         if isFromRequest {
             let requested: String = states.options.stream ?? ""
@@ -382,6 +389,15 @@ struct PeopleReader: Sendable {
             hasNote = true
         }
         return hasNote
+    }
+
+    /// Whether the row's own stream, or else the caller's, is essential.
+    private func isForEssentialStream(_ cells: RowCells) -> Bool {
+        states.options.essentialStreams.contains { name in
+            cells.hasScope && !cells.hasOnlyTopic
+                ? cells.text[cells[.stream]].elementsEqual(name.utf8)
+                : name == states.options.stream
+        }
     }
 
     /// Whether only a synonym of `manual` would block all mail, including password resets.
@@ -529,7 +545,8 @@ struct PeopleReader: Sendable {
             topic: name(.topic),
             isSuppressed: isSuppressed,
             key: name(.key),
-            latestMillis: Timestamp.parse(cells.text.span.extracting(cells[.latest]))
+            latestMillis: Timestamp.parse(cells.text.span.extracting(cells[.latest])),
+            isLatestImport: cells.isLatestImport
         )
     }
 }

@@ -26,13 +26,27 @@ extension ListStates {
     /// A column in which `only` names a subscription, so that all who left would get the mail.
     var invertedColumn: StateColumn? {
         guard options.isAudience, options.isExclusive else { return nil }
-        return columns.first { column in
-            !column.role.isBareActive
-                && column.wanted.contains { value in
-                    let state: CellState = CellState(value.utf8.span, column.role.kind)
-                    return state.verdict == .allow && state.isFirm
+        return columns.first(where: \.namesSubscription)
+    }
+
+    /// A value of `only` that no row has, and the opt-out that it misspells; nil unless strict.
+    ///
+    /// Any other value that no row has may be right, and just not occur today.
+    var misspelling: (column: StateColumn, wanted: String, seen: String)? {
+        guard options.isStrict, options.isExclusive else { return nil }
+        for column in columns {
+            for wanted in column.unseenWanted where wanted.count >= ListLimits.misspelledLetters {
+                if CellState(wanted.utf8.span, column.role.kind).verdict == .allow { continue }
+                for value in column.values where value.state.verdict == .stop && !value.isMatch {
+                    let seen: String = value.label.lowercased()
+                    let edits: Int = Array(seen).difference(from: Array(wanted)).count
+                    if value.bytes != nil, edits <= ListLimits.misspelledEdits {
+                        return (column, wanted, seen)
+                    }
                 }
+            }
         }
+        return nil
     }
 
     /// Whether nothing in a doubtful column's name or values suggests a subscription state.

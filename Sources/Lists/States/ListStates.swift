@@ -70,6 +70,11 @@ struct ListStates: Sendable {
     /// Whether further rows could make the list ambiguous, or show a column that is missing so far.
     var needsSurvey: Bool {
         if invertedColumn != nil { return true }
+        if options.isStrict, options.isExclusive,
+            columns.contains(where: { !$0.unseenWanted.isEmpty })
+        {
+            return true
+        }
         if options.isStrict, !isFullyChosen, hasPeople,
             active.contains(where: { columns[$0].role.kind != .stopReason })
         {
@@ -97,7 +102,7 @@ struct ListStates: Sendable {
         column.wanted = wanted.map { $0.lowercased() }
         column.isPresent = isPresent
         if options.isAudience, role.isActivity { column.role.optOutSign = nil }
-        if options.stream != nil { column.role.reasonOfStop = role.reason(ofStopIn: name) }
+        if !options.isAudience { column.role.reasonOfStop = role.reason(ofStopIn: name) }
         if role.kind == .ignored || role.kind == .unfamiliar {
             if !wanted.isEmpty {
                 column.role.kind = role.kindIfAnswers ?? .related

@@ -81,6 +81,25 @@ struct StateColumn: Sendable {
     /// A condition names a value that usually allows mail, as `active=true` does in a block list.
     var selectsAllowing: Bool { values.contains { $0.isMatch && $0.state.verdict == .allow } }
 
+    /// A condition names a clear subscription, such as `status=subscribed`.
+    var namesSubscription: Bool {
+        !role.isBareActive
+            && wanted.contains { value in
+                let state: CellState = CellState(value.utf8.span, role.kind)
+                return state.verdict == .allow && state.isFirm
+            }
+    }
+
+    /// The values that conditions name and no row has.
+    var unseenWanted: [String] {
+        wanted.filter { value in
+            !values.contains { seen in
+                let isExact: Bool = seen.bytes != nil && value != "*" && !value.isEmpty
+                return seen.isMatch && (!isExact || seen.label.lowercased() == value)
+            }
+        }
+    }
+
     /// Whether a condition of the caller names a cell.
     func matches(_ cell: Span<UInt8>, _ state: CellState) -> Bool {
         if wanted.isEmpty { return false }

@@ -161,7 +161,9 @@ struct Import: ParsableCommand {
         path = list.path
         let options: ImportOptions = try options(file: file, stream: stream, topic: topic)
         if dryRun {
-            if let code = try ImportSurvey(options).run() { finish(code) }
+            // A preview also works without a cluster.
+            let nodes: Endpoints? = try? target.publicDoors()
+            if let code = try ImportSurvey(options, nodes).run() { finish(code) }
             return
         }
         var run = try ImportRun(options, try target.publicDoors())

@@ -4,11 +4,12 @@ import json
 import re
 import shlex
 from collections.abc import Callable
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
-from api import Api, problem
+from api import Api
 from cluster import Cluster, address, eventually, quell
 from sample_lists import AMBIGUOUS, FLAGGED, People, as_flags, records
 from subscriber import run
@@ -49,6 +50,11 @@ def test_what_is_stored(cluster: Cluster, api: Api, name: str) -> None:
     ("email,do_not_contact\nLEFT,true", "stream=*", "stops only marketing mail"),
     ("@corp.example\n@firm.example\nLEFT", "stream=marketing", "2 rows, starting at line 1: skip"),
     ("corp.example\nemail\nLEFT", "stream=marketing", "looks like an address or a domain"),
+    (*FLAGGED["topics for all mail"][:2], "topics are not kept"),
+    (*FLAGGED["topics for all mail in JSON"][:2], "topics are not kept"),
+    (*FLAGGED["ignored streams for all mail"][:2], "topics are not kept"),
+    (FLAGGED["a renamed stream column"][0], "stream=marketing&topic_column=Theme",
+     "column `Kind` is not read"),
     ("email,list\nLEFT,absent", "stream=marketing&topic_column=list", "not have")])
 def test_a_warning(cluster: Cluster, api: Api, template: str, query: str, warning: str) -> None:
     text = template.replace("LEFT", address())
@@ -65,13 +71,36 @@ def test_a_title_needs_no_warning(cluster: Cluster) -> None:
 
 def test_topics_need_one_stream(cluster: Cluster, api: Api) -> None:
     who = address()
-    text = f"email,id,list\n{who},41,news\n"
-    run(cluster, "import", "-", "--stream", "*", "--topic-column", "list", code=64, stdin=text)
-    problem(api.send("POST", "/v1/import?stream=*&topic_column=list", text, None, "text/csv"), 400)
     text = f"email,topic,reason,since\n{who},news,unsubscribe,2026-03-01T09:00:00.000Z\n"
     refusal = run(cluster, "import", "-", "--stream", "marketing", code=64, stdin=text).stderr
     run(cluster, "import", "-", "--stream", "marketing", *first_flags(refusal), stdin=text)
     assert records(api, who) == [("marketing", "news", "unsubscribe")]
+
+
+@pytest.mark.parametrize("template", ["email,list,reason\n{},receipts,manual\n",
+                                      '{{"email":"{}","list":"receipts","reason":"manual"}}\n'])
+def test_a_block_of_a_topic_is_not_widened(cluster: Cluster, api: Api, template: str) -> None:
+    who = address()
+    run(cluster, "import", "-", "--stream", "*", "--topic-column", "list", code=65,
+        stdin=template.format(who))
+    assert not records(api, who)
+
+
+def test_a_preview_knows_the_essential_streams(cluster: Cluster, api: Api) -> None:
+    who = address()
+    for name in ("an essential answer", "an essential stream in a column"):
+        template, query, _ = FLAGGED[name]
+        done = run(cluster, "import", "-", *as_flags(query), "--dry-run", "--json",
+                   stdin=template.replace("LEFT", who))
+        assert json.loads(done.stdout)["reasons"] == [{"reason": "unsubscribe", "count": 1}]
+    assert not records(api, who)
+
+
+def test_only_a_missing_stream_is_called_missing(cluster: Cluster) -> None:
+    """An unsubscribe from an essential stream is stored for all marketing mail."""
+    text = f"email,stream,topic\n{address()},login,*\n{address()},absent,*\n"
+    done = run(cluster, "import", "-", *NEWS, "--reason", "unsubscribe", stdin=text)
+    assert "these streams of the export: absent. " in done.stderr
 
 
 STRICT = {
@@ -102,18 +131,32 @@ def test_the_first_flag_of_a_refusal_works(
 
 @pytest.mark.parametrize("template, condition", [
     ("email,status\nSTAYS,subscribed\nLEFT,unsubscribed\nLEFT,pending", "status=Subscribed"),
+    (STRICT["shopify"], "Accepts Email Marketing=yes"),
+    (STRICT["two columns that count"], "status=subscribed"),
     ("email,status\nLEFT,unsubscribed", "status=subscribed"),
     ("email,accepts_marketing\nSTAYS,yes\nLEFT,no", "2=yes"),
     ('{"email":"STAYS","opted_out":false}\n{"email":"LEFT","opted_out":true}', "opted_out=false")])
 def test_only_does_not_mail_those_who_left(
         cluster: Cluster, tmp_path: Path, template: str, condition: str) -> None:
     people = People(template, tmp_path)
-    for source in (people.file, "-"):
-        done = run(cluster, "check", "--file", source, *NEWS, "--only", condition, code=64,
-                   stdin=people.text)
+    for source, *strict in ([people.file], ["-", "--strict"]):
+        done = run(cluster, "check", "--file", source, *NEWS, "--only", condition, *strict,
+                   code=64, stdin=people.text)
         assert done.stdout == ""
-    assert denied_by_list(cluster, people, "--strict", *first_flags(done.stderr)) == people.left
+        assert denied_by_list(cluster, people, *strict, *first_flags(done.stderr)) == people.left
     assert quell("import", people.file, "--dry-run", "--only", condition).returncode != 64
+
+
+def test_strict_refuses_a_misspelled_opt_out(cluster: Cluster, tmp_path: Path) -> None:
+    """Also after the first rows. Another value that no row has may just not occur today."""
+    people = People("email,status\n" + "STAYS,subscribed\n" * 1100 + "LEFT,unsubscribed", tmp_path)
+    wrong = ("--strict", "--only", "status=unsubscibed")
+    run(cluster, "import", people.file, *NEWS, *wrong, code=64)
+    done = run(cluster, "check", "--file", people.file, *NEWS, *wrong, code=64)
+    assert done.stdout == ""
+    assert denied_by_list(cluster, people, "--strict", *first_flags(done.stderr)) == people.left
+    assert not denied_by_list(cluster, people, "--strict", "--only", "status=cleaned")
+    assert not denied_by_list(cluster, people, *wrong[1:])
 
 
 def test_only_still_selects_active_rows(cluster: Cluster, tmp_path: Path) -> None:
@@ -184,3 +227,28 @@ def test_an_opt_out_that_was_repeated_after_a_consent(fresh: Callable[..., Clust
     done = run(new, "import", "-", "--skip-resubscribed", stdin=second)
     assert "warning" not in done.stderr
     assert [after.decision(who) for who in (again, stays)] == ["deny", "allow"]
+
+
+def test_an_opt_out_that_was_imported_after_a_consent(fresh: Callable[..., Cluster]) -> None:
+    """The record of a list that repeats an opt-out equals that of one which does not."""
+    old, new = fresh(name="old"), fresh(name="new")
+    run(old, "addresses", "on")
+    after = Api(new.node)
+    once, twice, by_http = address(), address(), address()
+    for who in (once, twice, by_http):
+        after.suppress(who)
+        assert after.consent(who, after.ids(who)).status == 200
+    dates = [(who, "2026-03-01") for who in (once, twice, by_http)]
+    dates.append((twice, datetime.now(UTC).date().isoformat()))
+    run(old, "import", "-", *NEWS, "--reason", "unsubscribe",
+        stdin="email,unsubscribed_at\n" + "".join(f"{who},{day}\n" for who, day in dates))
+    export = Api(old.node, old.add_key("export", "addresses")).send(
+        "GET", "/v1/export?include=addresses").text
+    rows = {json.loads(line)["address"]: line + "\n" for line in export.splitlines()}
+    assert len({(row["since"], row["latest"]) for row in map(json.loads, rows.values())}) == 1
+    done = run(new, "import", "-", "--skip-resubscribed", stdin=rows[once] + rows[twice])
+    assert ":1: warning: 2 rows suppressed although `since` is before" in done.stderr
+    assert [after.decision(who) for who in (once, twice)] == ["deny", "deny"]
+    answer = after.ok("POST", "/v1/import?skip_resubscribed=true", rows[by_http],
+                      media_type="application/x-ndjson")
+    assert answer["imported_after_consent"] == {"count": 1, "line": 1}

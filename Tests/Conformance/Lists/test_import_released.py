@@ -18,7 +18,9 @@ CORRECTED = {
     "`--topic-column`": [
         "topics alone", "topics after an ID", "topics in JSON", "topics beside ignored streams"],
     "number in a note": ["a number in a note", "a number in a note beside a state"],
-    "`unsubscribed=true`": ["an essential answer", "an essential date", "an essential consent"],
+    "`unsubscribed=true`": [
+        "an essential answer", "an essential date", "an essential consent",
+        "an essential stream in a column", "an essential stream in JSON"],
 }
 
 
