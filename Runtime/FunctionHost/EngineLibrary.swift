@@ -6,12 +6,14 @@
 // The library runs in our process with all that we hold, so its SHA-256 is compared before it is
 // loaded, and what is loaded is the very file that was read, through its descriptor. Hashing
 // its 30 MB takes longer than compiling most functions, so a process and its children hash an
-// unchanged file only once.
+// unchanged file only once. Commands also remember it from one run to the next; nodes do not.
 
 import CWasmtime
 import Crypto
+import Disk
 import Foundation
 import FunctionKit
+import Glibc
 import Synchronization
 
 /// The library on disk.
@@ -82,6 +84,34 @@ public struct EngineLibrary: Sendable {
 
     /// Throws where the file is not the library that we know, and loads nothing.
     public func verify() throws(LoadError) { _ = try opened() }
+
+    /// Like `verify`, but trusts the result of an earlier command if the file is unchanged since.
+    ///
+    /// - Parameter note: the file that holds the result. Only the user's own note counts.
+    package func verify(rememberingIn note: String) throws(LoadError) {
+        let prefix: String = Self.requiredDigest + " "
+        let noted: String = Self.ownText(at: note) ?? ""
+        if noted.hasPrefix(prefix) {
+            let identity: String = String(noted.dropFirst(prefix.count))
+            Self.verifiedFile.withLock { $0 = identity }
+        }
+        try verify()
+        let result: String = prefix + Self.verifiedFile.withLock { $0 }
+        guard result != noted else { return }
+        // Without the note, the next command hashes the library again.
+        let draft: String = "\(note).\(getpid())"
+        try? DurableFile.replace(note, with: Array(result.utf8), mode: 0o600, draft: draft)
+    }
+
+    /// The text of a file that only this user can have written.
+    private static func ownText(at path: String) -> String? {
+        guard let file = FileHandle(forReadingAtPath: path) else { return nil }
+        var facts: stat = stat()
+        guard unsafe fstat(file.fileDescriptor, &facts) == 0, facts.st_uid == geteuid(),
+            facts.st_mode & 0o022 == 0, let bytes = try? file.readToEnd()
+        else { return nil }
+        return String(decoding: bytes, as: UTF8.self)
+    }
 
     /// Loads the library into this process, once it is known to be ours.
     public func load() throws(LoadError) {

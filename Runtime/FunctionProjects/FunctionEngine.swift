@@ -7,13 +7,25 @@ import FunctionHost
 public enum FunctionEngine {
     /// What is wrong with the one that lies beside a program; nil when it is there and whole.
     public static func problem(program: String) -> String? {
-        let override = ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"]
-        guard let library = EngineLibrary.find(executable: program, override: override) else {
+        guard let library = library(beside: program) else {
             return "the WebAssembly engine is missing; install Quell again"
         }
         do throws(LoadError) {
-            try library.verify()
+            try verify(library)
             return nil
         } catch { return error.description }
+    }
+
+    /// The library that a program would load.
+    static func library(beside program: String) -> EngineLibrary? {
+        let override: String? = ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"]
+        return EngineLibrary.find(executable: program, override: override)
+    }
+
+    /// Verifies the library, and remembers the result if the user has a cache folder.
+    static func verify(_ library: EngineLibrary) throws(LoadError) {
+        let cache: String = Toolchain.cache("")
+        guard !cache.isEmpty else { return try library.verify() }
+        try library.verify(rememberingIn: cache + "/verified-engine")
     }
 }

@@ -404,7 +404,10 @@ public struct FunctionProject {
 extension Workshop {
     /// The engine for trying functions on this machine.
     fileprivate static func local(program: String, cache: String) throws(LoadError) -> Workshop {
-        try Workshop(
+        if let library = FunctionEngine.library(beside: program) {
+            try FunctionEngine.verify(library)
+        }
+        return try Workshop(
             FunctionSettings(
                 program: program,
                 engineOverride: ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"],

@@ -29,6 +29,8 @@ DEADLINE = int(os.environ.get("QUELL_TEST_DEADLINE", "300"))
 """Seconds after which a wait counts as a hang. A passing test never waits that long."""
 FULL = os.environ.get("QUELL_LIVE") == "full"
 """True in `make live`, which runs every test at full length."""
+CACHE = {"XDG_CACHE_HOME": str(ROOT / ".build" / "cache")}
+"""Commands share the compiled kit and the engine's verification, as those of one user do."""
 
 SEEN_ADDRESSES = []
 SEEN_TOKENS = []
@@ -121,7 +123,7 @@ def processes_naming(text):
 def quell(*arguments, env=None, cwd="/", timeout=DEADLINE, stdin="", program=None):
     """Runs the binary as a user would, with no variable of ours; returns the completed process."""
     assert BINARY.exists(), f"{BINARY} is missing; run `make build` first"
-    clean = {"PATH": os.environ.get("PATH", "/usr/bin:/bin"), "HOME": "/nonexistent"}
+    clean = {"PATH": os.environ.get("PATH", "/usr/bin:/bin"), "HOME": "/nonexistent", **CACHE}
     return subprocess.run(
         [str(program or BINARY), *map(str, arguments)], env={**clean, **(env or {})}, cwd=cwd,
         input=stdin, capture_output=True, text=True, timeout=timeout, check=False)

@@ -1,37 +1,29 @@
 """What the tests of deployed functions share: a folder, a deploy, a look at every node."""
 
-import fcntl
-import functools
 import hashlib
 import json
 import os
 import re
 import shutil
 import subprocess
-import tempfile
 
-from cluster import DEADLINE, ROOT, call, eventually, quell
-from once import shared_folder
+from cluster import CACHE, DEADLINE, ROOT, call, eventually, quell
+from once import built_once, shared_folder
 
 # What stands before the 32 bytes of an Ed25519 seed (RFC 8410).
 PKCS8 = bytes.fromhex("302e020100300506032b657004220420")
 KIT = ROOT / "Functions"
 # Later than any fixture: what passes every smoke request may fail all the same.
 LATER = "nowMillis > 1_735_000_000_000"
-CACHE = {"XDG_CACHE_HOME": str(ROOT / ".build" / "cache")}
-# The modules of the functions that the manual prints, by their source.
-MODULES = {}
 
 
-@functools.cache
 def kit():
     """Builds the kit, once for all tests: a run that comes meanwhile waits for it."""
-    with tempfile.TemporaryDirectory() as folder, open(
-            ROOT / ".build" / "kit.lock", "w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    def build(folder):
         for verb in ("new", "build"):
             done = quell("fn", verb, "kit", cwd=folder, env=CACHE, timeout=3 * DEADLINE)
             assert done.returncode == 0, done
+    built_once("kit", build)
 
 
 def fn(cluster, *arguments, code=0, cwd="/", timeout=DEADLINE):
@@ -138,6 +130,14 @@ def shipped(name, folder):
     return folder / name
 
 
+def shipped_module(name, folder):
+    """Like `shipped`, for a test that changes only the manifest: it needs no compiler."""
+    made = shipped(name, folder)
+    shutil.copy(ROOT / ".build" / "functions" / f"{name}.wasm", made / "module.wasm")
+    edit(made, "function.yaml", "sources: Sources", "wasm: module.wasm")
+    return made
+
+
 def printed(page, folder):
     """Writes the files that a page of Docs/functions prints; returns the function's folder."""
     text = (ROOT / "Docs" / "functions" / page).read_text(encoding="utf-8")
@@ -156,9 +156,9 @@ def manual_example(name, folder):
 def prebuilt(folder):
     """Builds a folder once, so that later deploys with another manifest need no compiler."""
     source = (folder / "Sources" / "Entry.swift").read_bytes()
-    if source not in MODULES:
-        MODULES[source] = built(folder)[1]
-    (folder / "module.wasm").write_bytes(MODULES[source])
+    kept = built_once(f"module-{sha256(source)}",
+                      lambda place: (place / "module.wasm").write_bytes(built(folder)[1]))
+    shutil.copy(kept / "module.wasm", folder)
     with open(folder / "function.yaml", "a", encoding="utf-8") as manifest:
         manifest.write("build: {wasm: module.wasm}\n")
     return folder

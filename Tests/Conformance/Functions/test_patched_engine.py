@@ -1,8 +1,11 @@
 """An operator can run a patched wasmtime library by giving its path and its SHA-256."""
 
 import hashlib
+import os
+import shutil
 
-from cluster import ROOT
+from cluster import ROOT, quell
+from fn import shipped_module
 from wasm_modules import running_modules
 
 
@@ -21,3 +24,37 @@ def test_a_patched_library_needs_its_hash_and_compiles_again(tmp_path):
         assert deployed.function("unsubscribe")["source"] != "built-in"
         deployed.opts_out()
         assert len(set(deployed.node.data.rglob("*.code")) - before) == len(before) > 0
+
+
+def test_commands_remember_a_verified_library_and_nodes_do_not(tmp_path):
+    shipped, = (ROOT / ".build" / "wasmtime").glob("wasmtime/linux-*/_libwasmtime.so")
+    library, note = tmp_path / "libwasmtime.so", tmp_path / "quell" / "verified-engine"
+    shutil.copy(shipped, library)
+    note.parent.mkdir()
+    env = {"QUELL_WASM_ENGINE": str(library), "XDG_CACHE_HOME": str(tmp_path)}
+    folder = shipped_module("check", tmp_path)
+
+    def is_accepted(**variables):
+        done = quell("fn", "test", folder, env=env | variables)
+        assert done.returncode == 0 or "(its SHA-256 is" in done.stderr, done
+        return done.returncode == 0
+
+    assert is_accepted() and not is_accepted(QUELL_WASM_ENGINE_SHA256="0" * 64)
+    digest = note.read_text().split()[0]
+    # The last byte is in the section headers, which the loader ignores. Size and time stay.
+    before = library.stat()
+    with library.open("r+b") as file:
+        file.seek(-1, os.SEEK_END)
+        file.write(b"x")
+    os.utime(library, ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert not is_accepted()
+
+    # A forged note shows who reads it: only a command, and only if no other user can write it.
+    now = library.stat()
+    seconds, nanoseconds = divmod(now.st_ctime_ns, 10**9)
+    note.write_text(f"{digest} {now.st_dev}:{now.st_ino}:{now.st_size}:{seconds}.{nanoseconds}")
+    assert is_accepted()
+    with running_modules(tmp_path) as deployed:
+        assert deployed.replace(env=env).engine() is None
+    note.chmod(0o666)
+    assert not is_accepted()
