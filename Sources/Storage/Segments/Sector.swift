@@ -11,6 +11,7 @@
 // disk wrote to the wrong position, thus never counts as written. Docs/internals/formats.md shows
 // the bytes, under `N.log`.
 
+internal import Glibc
 internal import Suppression
 
 /// The layout of a sector, and the functions that validate one.
@@ -110,19 +111,14 @@ extension Span<UInt8> {
     /// Whether all bytes in the range are zero.
     func isZero(_ range: Range<Int>) -> Bool {
         precondition(range.lowerBound >= 0 && range.upperBound <= count)
-        let raw = unsafe bytes
-        var at = range.lowerBound
-        while at + 8 <= range.upperBound {
-            // Reads eight bytes at a time, because a new segment is 16 MiB of zeros. The
-            // precondition above checks the bounds.
-            let word = unsafe raw.unsafeLoadUnaligned(fromByteOffset: at, as: UInt64.self)
-            if word != 0 { return false }
-            at += 8
+        if range.isEmpty { return true }
+        // The first byte is zero, and each equals the next. A new segment is 16 MiB of zeros, for
+        // which a Swift loop takes seconds in the quick build.
+        return unsafe withUnsafeBytes { (raw: UnsafeRawBufferPointer) -> Bool in
+            guard let start = unsafe raw.baseAddress?.advanced(by: range.lowerBound),
+                unsafe raw[range.lowerBound] == 0
+            else { return false }
+            return unsafe memcmp(start, start + 1, range.count - 1) == 0
         }
-        while at < range.upperBound {
-            if self[at] != 0 { return false }
-            at += 1
-        }
-        return true
     }
 }

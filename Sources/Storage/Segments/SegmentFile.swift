@@ -150,7 +150,8 @@ final class SegmentFile: Sendable {
             byteCount: max(whole, Sector.blockBytes),
             alignment: Sector.blockBytes
         )
-        unsafe room.initializeMemory(as: UInt8.self, repeating: 0)
+        // Without optimisation, `initializeMemory` makes a call for each byte.
+        if let start = room.baseAddress { _ = unsafe memset(start, 0, room.count) }
         unsafe buffer = room
         self.count = count
     }
