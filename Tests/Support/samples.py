@@ -9,6 +9,7 @@ import pytest
 
 from api import call
 from cluster import BINARY, ROOT, Cluster, eventually, free_block, quell
+from once import built_once
 
 SAMPLES = ROOT / "Tests" / "Released"
 CASES = [pytest.param(SAMPLES / f"{name}.tar.gz", id=name)
@@ -44,7 +45,9 @@ def described(directory, told):
 
 def unpack(archive, directory):
     """Unpacks a sample; returns what its nodes must answer."""
-    subprocess.run(["tar", "xzf", archive, "-C", directory], check=True)
+    unpacked = built_once(archive.name, lambda folder: subprocess.run(
+        ["tar", "xzf", archive, "-C", folder], check=True))
+    subprocess.run(["cp", "-a", *unpacked.iterdir(), directory], check=True)
     return json.loads(archive.with_name(archive.name.replace(".tar.gz", ".json")).read_text())
 
 

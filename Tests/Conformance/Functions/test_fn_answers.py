@@ -7,7 +7,7 @@ import re
 import pytest
 
 from cluster import Cluster, call, eventually, quell
-from fn import admin, deploy, edit, fn, function, get, greet, greets, runs, shipped
+from fn import admin, deploy, edit, fn, function, get, greet, greets, runs, shipped_module
 
 NUMBERS = itertools.count()
 # The path says what to do.
@@ -136,7 +136,7 @@ def test_a_function_is_removed_and_comes_back(one):
 def test_back_to_the_built_in(one, tmp_path):
     """Whatever was deployed before, the node's own `unsubscribe` serves again."""
     cluster, _ = one
-    made = shipped("unsubscribe", tmp_path)
+    made = shipped_module("unsubscribe", tmp_path)
     for version in ("2.0.0", "3.0.0"):
         text = (made / "function.yaml").read_text()
         (made / "function.yaml").write_text(

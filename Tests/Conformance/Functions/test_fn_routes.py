@@ -6,7 +6,7 @@ import pytest
 
 from api import Api
 from cluster import Cluster, address, call, eventually, quell
-from fn import admin, deploy, edit, fn, get, greet, shipped
+from fn import admin, deploy, edit, fn, get, greet, shipped_module
 
 SAYS = """for part in [request.base, request.path, request.query] {
                     body.append(contentsOf: part)
@@ -95,7 +95,7 @@ def test_a_link_has_the_senders_own_path(three, tmp_path):
     """
     fn(three, "prefix", "add", "/choices")
     api = Api(three.node)
-    everybody = shipped("preferences", tmp_path)
+    everybody = shipped_module("preferences", tmp_path)
     edit(everybody, "function.yaml", "routes:\n", "routes:\n  - path: /choices/*\n")
     deploy(three, everybody)
     deploy(three, says(tmp_path, "shop", "/choices/shop/*"))

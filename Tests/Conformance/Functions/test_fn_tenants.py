@@ -12,7 +12,7 @@ import redis
 
 from api import Api, problem
 from cluster import Cluster, address, call, eventually, exchange, quell, split
-from fn import LATER, activation, admin, deploy, edit, fn, get, greet, shipped
+from fn import LATER, activation, admin, deploy, edit, fn, get, greet, shipped, shipped_module
 
 
 @pytest.fixture(scope="module")
@@ -91,7 +91,7 @@ def from_elsewhere(cluster, source):
     return connection
 
 
-@pytest.mark.parametrize("comes_first", ["good", "bad"])
+@pytest.mark.parametrize("comes_first", [pytest.param("good", marks=pytest.mark.slow), "bad"])
 def test_ten_thousand_bad_requests_refuse_their_sender_alone(one, tmp_path, comes_first):
     """10,000 requests that trap, from one caller, while others send good ones: refused of those 0.
     """
@@ -160,7 +160,7 @@ def test_what_one_sender_breaks_is_not_taken_back(one, tmp_path):
 
 def test_too_much_in_a_request_is_413(one, tmp_path):
     """413 with the limit, never 503: too many people, too many bytes, for this function."""
-    folder = shipped("webhook", tmp_path)
+    folder = shipped_module("webhook", tmp_path)
     edit(folder, "function.yaml", "staged_effects: 8192", "staged_effects: 128")
     edit(folder, "function.yaml", "request_bytes: 4227072", "request_bytes: 17408")
     deploy(one, folder)

@@ -14,7 +14,7 @@ import pytest
 
 from api import Api, problem
 from cluster import Cluster, address, call, eventually, quell
-from fn import deploy_shipped, edit, fn, shipped
+from fn import deploy_shipped, edit, fn, shipped_module
 
 
 @pytest.fixture(scope="module")
@@ -134,7 +134,7 @@ def test_8192_people_and_no_more(hooked):
 
 def test_staging_is_declared_with_post_alone(tmp_path):
     """Effects on GET are a bad response: a manifest that could have them is refused, by line."""
-    folder = shipped("webhook", tmp_path)
+    folder = shipped_module("webhook", tmp_path)
     edit(folder, "function.yaml", "methods: [POST]", "methods: [GET, POST]")
     assert "function.yaml" in fn(None, "test", str(folder), code=78)
     edit(folder, "function.yaml", "methods: [GET, POST]", "methods: [POST]")
@@ -144,7 +144,7 @@ def test_staging_is_declared_with_post_alone(tmp_path):
 
 def test_what_no_manifest_declares_is_a_bad_response(hooked, tmp_path):
     """Without `staged_effects` nothing is staged, whoever asks: the answer is a bad one."""
-    folder = shipped("webhook", tmp_path)
+    folder = shipped_module("webhook", tmp_path)
     edit(folder, "function.yaml", "name: webhook", "name: sneaky")
     edit(folder, "function.yaml", "/f/webhook/*", "/f/sneaky/*")
     edit(folder, "function.yaml", "staged_effects: 8192", "staged_effects: 0")
