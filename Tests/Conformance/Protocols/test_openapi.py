@@ -2,7 +2,7 @@
 
 openapi-spec-validator says whether the description is OpenAPI 3.1; schemathesis asks the running
 node what the description says that it may be asked, and the opposite, and compares the answers.
-`QUELL_EXAMPLES=1000` makes that run longer than `make test` does; QUELL_SEED begins elsewhere.
+`QUELL_EXAMPLES=1000` makes its fuzzing longer; QUELL_SEED begins elsewhere.
 """
 
 import json
@@ -188,10 +188,15 @@ def test_answers_have_no_other_members(fresh):
     assert not missing, "not in the description"
 
 
+@pytest.mark.parametrize(
+    "phases", ["coverage", pytest.param("coverage,fuzzing", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("listener", LISTENERS)
 @pytest.mark.integration
-def test_node_does_what_it_describes(described, listener, tmp_path):
-    """No undocumented status, type or body, no 5xx for bad input, no route without its key."""
+def test_node_does_what_it_describes(described, listener, phases, tmp_path):
+    """No undocumented status, type or body, no 5xx for bad input, no route without its key.
+
+    `coverage` tries the boundaries of each parameter and field, and `fuzzing` random values.
+    """
     scopes = "check,suppress,consent,import,export,link,changes,addresses"
     keys = {"public": described.add_key(scopes), "admin": described.admin_key}
     token = Api(described.node).token(address())
@@ -199,7 +204,8 @@ def test_node_does_what_it_describes(described, listener, tmp_path):
         tmp_path, "schemathesis.cli", "--config-file",
         ROOT / "Tests" / "Conformance" / "Protocols" / "schemathesis.toml", "run",
         f"http://{port(described, listener)}/v1/openapi.json", "--max-examples", EXAMPLES,
-        "--seed", SEED, env={"QUELL_KEY": keys[listener], "QUELL_TOKEN": token})
+        "--seed", SEED, "--phases", phases,
+        env={"QUELL_KEY": keys[listener], "QUELL_TOKEN": token})
     print(done.stdout[-1_500:])
     assert done.returncode == 0, done.stdout[-20_000:] + done.stderr
     cases = re.search(r"(\d+) generated", done.stdout)
