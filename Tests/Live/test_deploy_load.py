@@ -153,11 +153,9 @@ def rollback(cluster, name):
     return json.loads(fn(cluster, "rollback", name, "--json"))["millis"]
 
 
-@pytest.mark.parametrize("nodes", [3, 5])
+@pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
 def test_deploys_under_wrk(nodes, fresh, full, load, tmp_path, figure):
     """Failed requests 0 while each of 20 versions goes to every node and back."""
-    if nodes > 3 and not full:
-        pytest.skip("five nodes in the full form: QUELL_LIVE=full")
     turns, cluster = 20 if full else 2, fresh(nodes=nodes)
     check = Versions("check", tmp_path, "Sources/Check.swift", ALL)
     page = Versions("unsubscribe", tmp_path, "Sources/Words.swift", '"Unsubscribe"')

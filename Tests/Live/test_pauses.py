@@ -112,11 +112,10 @@ def test_resp_waits_longer_than_the_bound(fresh, tmp_path, figure, clocks):
     eventually(lambda: Api(node).decision(reader) == "deny", "the opt-out on the paused node")
 
 
-def test_a_machine_that_lost_time_ends_its_life(fresh, tmp_path, full):
+@pytest.mark.slow
+def test_a_machine_that_lost_time_ends_its_life(fresh, tmp_path):
     """As one that was put back with its memory: its links are gone, and the first peer that it
     meets has a clock that went on. A process that was only stopped for as long goes on."""
-    if not full:
-        pytest.skip("stands still for 15 s: QUELL_LIVE=full")
     cluster = fresh(*FLAGS, nodes=5)
     stopped, node = cluster.nodes[3:]
     pauses = Pauses(tmp_path)

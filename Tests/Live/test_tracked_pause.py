@@ -1,6 +1,5 @@
 """A client that keeps a denial is told when the pause behind it ends."""
 
-import os
 import socket
 import time
 
@@ -10,7 +9,7 @@ from api import Api
 from cluster import DEADLINE, address, split
 
 
-@pytest.mark.skipif(os.environ.get("QUELL_LIVE") != "full", reason="lasts 70 s: QUELL_LIVE=full")
+@pytest.mark.slow
 def test_the_end_of_a_pause_invalidates_its_denial(fresh):
     """A pause denies for a minute beyond its end."""
     one, who = fresh(), address("paused")
