@@ -218,7 +218,7 @@ package final class AdminService: HTTPService {
             throw Refused.noAdminPath
         case .metrics: metrics(into: &answer)
         case .facts: try facts(call, into: &answer)
-        case .forwarders, .endForwarders, .optOutTotals, .exportTenant, .people:
+        case .forwarders, .endForwarders, .optOutTotals, .exportTenant, .people, .tenantCounts:
             return try relay(route, call, for: .admin(admin), exchange)
         case .tellHead: return try tellHead(call, by: admin, exchange)
         case .trail: return try trail(call, exchange, into: &answer)

@@ -24,16 +24,10 @@ extension AdminService {
         switch viewer {
         case .team(let own, _) where own.scopes.contains(.support) && route != .recipients:
             if route == .suppress || route == .consent { try refuseBeyondSupport(call.json()) }
-            key = KnownKey(
-                tenant: own.tenant,
-                name: own.name,
-                hash: own.hash,
-                scopes: [.check, .suppress, .consent],
-                deploys: nil,
-                asleep: [],
-                isRevoked: false
-            )
+            key = KnownKey(relaying: own.tenant, name: own.name, hash: own.hash)
         case .team(let own, _): key = own
+        case .admin(let admin) where route == .tenantCounts:
+            key = KnownKey(relaying: .everybody, name: "", hash: admin.hash)
         case .admin(let admin):
             // A deleted tenant's recipients can still consent, and ask for access or erasure.
             var isDataRequest: Bool = [
@@ -46,15 +40,8 @@ extension AdminService {
             if catalog.tenant(named: Array(name.utf8)) == nil, store.isOutOfContact {
                 throw Refused(.notFound, "Unknown tenant.").outOfContact
             }
-            key = KnownKey(
-                tenant: try tenant(named: name, orDeleted: isDataRequest).id,
-                name: "",
-                hash: admin.hash,
-                scopes: [.check, .suppress, .consent],
-                deploys: nil,
-                asleep: [],
-                isRevoked: false
-            )
+            let id: TenantID = try tenant(named: name, orDeleted: isDataRequest).id
+            key = KnownKey(relaying: id, name: "", hash: admin.hash)
         }
         guard listener.relay(route, call, as: key, exchange) else {
             throw Refused(.unavailable, "This node is too busy. Try again, or try another node.")
@@ -69,6 +56,21 @@ extension AdminService {
         throw Refused(
             .forbidden,
             "A key of scope `support` cannot change erasures, legal blocks or domain rules."
+        )
+    }
+}
+
+extension KnownKey {
+    /// The key under which a worker thread serves an admin's request, or one of a support key.
+    fileprivate init(relaying tenant: TenantID, name: String, hash: [UInt8]) {
+        self.init(
+            tenant: tenant,
+            name: name,
+            hash: hash,
+            scopes: [.check, .suppress, .consent],
+            deploys: nil,
+            asleep: [],
+            isRevoked: false
         )
     }
 }

@@ -171,7 +171,7 @@ package enum AdminRoute: RouteTable {
     case prefixes, addPrefix, endPrefix
     case deployers, addDeployer, endDeployer
     case tenants, addTenant, endTenant, optOutTotals
-    case exportTenant, people
+    case exportTenant, people, tenantCounts
     case streams, addStream, endStream
     case topics, addTopic, endTopic
     case domainRules, enableDomainRules
@@ -251,6 +251,7 @@ package enum AdminRoute: RouteTable {
         case .optOutTotals: Route("/v1/tenants/opt-outs", .get, .admin)
         case .exportTenant: Route("/v1/tenants/export", .get, .admin)
         case .people: Route("/v1/people", .post, .admin)
+        case .tenantCounts: Route("/v1/tenants/counts", .get, .admin)
         case .streams: Route("/v1/streams", .get, .viewing)
         case .addStream: Route("/v1/streams", .post, .admin)
         case .endStream: Route("/v1/streams", .delete, .admin)

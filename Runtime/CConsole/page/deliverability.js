@@ -119,12 +119,33 @@ function dailyCharts(days, daily) {
       [["Rate in %", rates, "link", { borderWidth: 2, pointRadius: 2 }], ...limits]));
 }
 
+/** The UTC day that was so many days ago. */
+const dayBefore = (ago) => new Date(Date.now() - ago * day).toISOString().slice(0, 10);
+
+/** The admin's table of all tenants, which reads the counts whenever it is opened. */
+function allTenantsCounts() {
+  const result = make("div");
+  const load = async () => {
+    const { counts } = await get("v1/tenants/counts", { from: dayBefore(29), to: dayBefore(0) });
+    const rows = counts.slice(0, 50).map((row) => [
+      row.tenant + (row.deleted ? " (deleted)" : ""),
+      { ...row, taggedComplaints: row.tagged_complaints, allowedAtGmail: row.allowed_at_gmail }]);
+    const cut = counts.length > rows.length
+      ? ` These are the first ${rows.length} of ${number(counts.length)} tenants; ` +
+        "`quell stats --by tenant` lists all." : "";
+    result.replaceChildren(make("p", {}, "The last 30 days, most complaints first." + cut),
+      totalsTable("Tenant", rows));
+  };
+  return make("details", { ontoggle: (event) => event.target.open && attempt(load) },
+    make("summary", {}, "Complaints by tenant"), result);
+}
+
 async function showCounts({ tenant, days: length, tag, provider }, result) {
-  const date = (ago) => new Date(Date.now() - ago * day).toISOString().slice(0, 10);
-  const days = Array.from({ length: Number(length) }, (_, at) => date(length - 1 - at));
+  const days = Array.from({ length: Number(length) }, (_, at) => dayBefore(length - 1 - at));
   const filters = { ...tag && { tag }, ...provider && { provider } };
   const counts = async (query) =>
-    (await get("v1/counts", { tenant, from: days[0], to: date(0), ...filters, ...query })).counts;
+    (await get("v1/counts", { tenant, from: days[0], to: days.at(-1), ...filters, ...query }))
+      .counts;
   const [daily, byProvider, byTag] = await Promise.all(["day", "provider", "tag"].map(
     async (member) => totals(await counts({ by: `${member},reason` }),
       await counts({ by: `${member},tag`, reason: "complaint" }),
@@ -168,7 +189,8 @@ async function deliverability() {
   field("Mailbox provider", options("provider", [["", "All"], ...Object.entries(providers)])),
   field("Campaign tag", input("tag", { required: false, placeholder: "All" })));
   await update();
-  return [make("p", {}, "New suppressions in the whole cluster, by day in UTC."), form, result];
+  return [make("p", {}, "New suppressions in the whole cluster, by day in UTC."),
+    ...isAdmin() ? [allTenantsCounts()] : [], form, result];
 }
 
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {

@@ -31,6 +31,7 @@ extension AdminRoute: DescribedRoutes {
         case .check, .suppressions, .suppress, .consent, .history: person(method)
         case .optOutTotals: .optOutTotals
         case .exportTenant: .exportTenant
+        case .tenantCounts: .tenantCounts
         case .people: person(method)
         case .facts: .facts
         case .tellHead: .tellHead

@@ -34,6 +34,26 @@ extension Operation {
         .unprocessable
     )
 
+    static let tenantCounts: Operation = Operation(
+        "Count the new suppressions and tagged allows of each tenant, most complaints first.",
+        query: [
+            Parameter("from", .day, "The first day, in UTC. The default covers 30 days."),
+            Parameter("to", .day, "The last day. The default is today."),
+        ],
+        answer: .object([
+            "from": .text, "to": .text, "node": .text,
+            "counts": .list(
+                .object([
+                    "tenant": .text, "deleted": .flag, "allowed": .count, "suppressed": .count,
+                    "unsubscribe": .count, "complaint": .count, "hard_bounce": .count,
+                    "soft_bounce": .count, "tagged_complaints": .count, "allowed_at_gmail": .count,
+                    "complaint_percent": Shape.number.orNull,
+                ])
+            ),
+        ]),
+        .conflict
+    )
+
     static let observe: Operation = Operation(
         "Count what enforcement would do with a message, without spending a frequency cap.",
         json: .object(

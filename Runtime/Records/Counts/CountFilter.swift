@@ -29,19 +29,8 @@ struct CountFilter {
         others: [String],
         hasFilters: Bool = true
     ) throws(Refused) {
-        guard let fields = call.fields else {
-            throw Refused(.badRequest, "The query is malformed; write a percent sign as %25.")
-        }
         let filters: [String] = ["stream", "topic", "reason", "source", "tag", "provider"]
-        let known: [String] = hasFilters ? others + filters : others
-        var seen: Set<String> = []
-        for place in fields.places {
-            let name = String(decoding: fields.name(place), as: UTF8.self)
-            guard known.contains(name), seen.insert(name).inserted else {
-                let list: String = known.joined(separator: ", ")
-                throw Refused(.badRequest, "Valid parameters, each at most once: \(list).")
-            }
-        }
+        try call.refuseParameters(except: hasFilters ? others + filters : others)
         try readScope(call, tenant)
         reason = try call.choice("reason", Reason.known.map { ($0.name ?? "", $0) })
         source = try call.choice("source", CountFilter.sources.map { ($0.name, $0) })
@@ -85,6 +74,21 @@ struct CountFilter {
 }
 
 extension Call {
+    /// Refuses a repeated parameter, and any but these.
+    func refuseParameters(except known: [String]) throws(Refused) {
+        guard let fields else {
+            throw Refused(.badRequest, "The query is malformed; write a percent sign as %25.")
+        }
+        var seen: Set<String> = []
+        for place in fields.places {
+            let name = String(decoding: fields.name(place), as: UTF8.self)
+            guard known.contains(name), seen.insert(name).inserted else {
+                let list: String = known.joined(separator: ", ")
+                throw Refused(.badRequest, "Valid parameters, each at most once: \(list).")
+            }
+        }
+    }
+
     /// A parameter as text.
     func text(_ name: StaticString) -> String? {
         parameter(name).map { String(decoding: $0, as: UTF8.self) }

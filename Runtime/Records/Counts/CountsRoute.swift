@@ -61,9 +61,7 @@ package final class CountsJob: Job {
         isRelayed = call.door == .admin
         let names: [String] = ["from", "to", "by"] + (isRelayed ? ["tenant"] : [])
         filter = try CountFilter(call, tenant, others: names, hasFilters: !isObserved)
-        let to: UInt16 = try call.day("to") ?? CountKey.day(ofMillis: worker.now().wallMillis)
-        let from: UInt16 = try call.day("from") ?? to - min(to, Limits.defaultCountDays - 1)
-        guard from <= to else { throw Refused(.badRequest, "`to` is earlier than `from`.") }
+        let days: ClosedRange<UInt16> = try call.days(nowMillis: worker.now().wallMillis)
         var by: Set<Dimension> = []
         let valid: [Dimension] = isObserved ? Dimension.observed : Dimension.counted
         let usual: String = isObserved ? "rule,topic,outcome" : "day,reason"
@@ -80,20 +78,13 @@ package final class CountsJob: Job {
         self.by = by.contains(.topic) ? by.union([.stream]) : by
         self.exchange = exchange
         self.tenant = tenant.id
-        days = from...to
-        last = CountKey.start(of: tenant.id, day: from)
+        self.days = days
+        last = CountKey.start(of: tenant.id, day: days.lowerBound)
     }
 
     package func step(on worker: WorkerContext) -> Bool {
         do {
-            let end: [UInt8] = CountKey.start(of: tenant, day: days.upperBound)
-            let rows: [CountRow] = try worker.view.read {
-                try $0.countRows(
-                    after: last,
-                    before: end + [UInt8](repeating: 0xFF, count: 32),
-                    limit: Limits.countsPerTurnCount
-                )
-            }
+            let rows: [CountRow] = try worker.countRows(of: tenant, after: last, in: days)
             for row in rows { add(row) }
             guard totals.count <= Limits.countGroupsCount else {
                 throw Refused(
@@ -210,11 +201,34 @@ package final class CountsJob: Job {
     }
 }
 
-private func dayText(_ day: UInt16) -> String {
+func dayText(_ day: UInt16) -> String {
     String(Timestamp.text(millis: UInt64(day) * 86_400_000).prefix(10))
 }
 
+extension WorkerContext {
+    /// As many of a tenant's rows as one turn adds up, until the end of these days.
+    func countRows(
+        of tenant: TenantID,
+        after last: [UInt8],
+        in days: ClosedRange<UInt16>
+    ) throws -> [CountRow] {
+        let end: [UInt8] =
+            CountKey.start(of: tenant, day: days.upperBound) + [UInt8](repeating: 0xFF, count: 32)
+        return try view.read {
+            try $0.countRows(after: last, before: end, limit: Limits.countsPerTurnCount)
+        }
+    }
+}
+
 extension Call {
+    /// The days that `from` and `to` select.
+    func days(nowMillis: UInt64) throws(Refused) -> ClosedRange<UInt16> {
+        let to: UInt16 = try day("to") ?? CountKey.day(ofMillis: nowMillis)
+        let from: UInt16 = try day("from") ?? to - min(to, Limits.defaultCountDays - 1)
+        guard from <= to else { throw Refused(.badRequest, "`to` is earlier than `from`.") }
+        return from...to
+    }
+
     fileprivate func day(_ name: StaticString) throws(Refused) -> UInt16? {
         guard let text = text(name) else { return nil }
         guard text.utf8.count == 10, let millis = Timestamp.parse(text + "T00:00:00Z") else {

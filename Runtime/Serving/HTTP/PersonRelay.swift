@@ -45,6 +45,13 @@ struct RelayedRoutes {
     func take(_ relayed: RelayedCall) {
         var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
         do {
+            if relayed.route == .tenantCounts {
+                let job = try TenantCountsJob(relayed.call, relayed.exchange, worker)
+                if jobs.hasRoom(for: job.tenant, into: &answer) {
+                    return jobs[relayed.exchange] = job
+                }
+                return worker.answerAdmin(relayed.exchange, answer)
+            }
             guard let tenant = worker.catalog.tenant(relayed.key.tenant) else {
                 throw Refused(.unavailable, "This node has not received the tenant yet; try again.")
             }

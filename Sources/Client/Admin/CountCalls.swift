@@ -40,6 +40,14 @@ extension QuellClient {
         try listing(try ask(Request(.get, "/v1/counts", query: query)), "counts", ResponseRow.init)
     }
 
+    /// The counts of each tenant; the query has the parameters of `GET /v1/tenants/counts`.
+    package func tenantCounts(
+        _ query: [(StaticString, String)]
+    ) throws(ClientError) -> Listing<ResponseRow> {
+        let request: Request = Request(.get, "/v1/tenants/counts", query: query)
+        return try listing(try ask(request), "counts", ResponseRow.init)
+    }
+
     /// What observe mode has counted; the query has the parameters of `GET /v1/observations`.
     public func observations(
         _ query: [(StaticString, String)]

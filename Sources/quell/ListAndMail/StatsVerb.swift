@@ -12,9 +12,11 @@ struct StatsVerb: ParsableCommand {
             `suppressed` counts new suppressions in the whole cluster. `allowed` counts the \
             addresses that checks with a tag allowed. With --events, the command lists the \
             suppressions themselves, merged from all nodes; exit code 2 means that a node's \
-            events may be missing. The API key needs the scope export.
+            events may be missing. The API key needs the scope export. With --by tenant, the \
+            command needs an admin key and lists all tenants, the most complaints first.
 
             EXAMPLE
+              quell stats --by tenant --from 7d
               quell stats --by tag,reason
               quell stats --tag xmas-2030 --by provider --csv
               quell stats --events --from 2030-12-14 --reason complaint
@@ -24,6 +26,10 @@ struct StatsVerb: ParsableCommand {
 
     private static let dimensions: [String] = [
         "day", "rule", "stream", "topic", "reason", "source", "tag", "provider", "outcome",
+    ]
+    private static let tenantColumns: [String] = [
+        "tenant", "complaint", "complaint_percent", "unsubscribe", "hard_bounce", "soft_bounce",
+        "allowed",
     ]
     private static let eventColumns: [String] = [
         "at", "person", "stream", "topic", "reason", "source", "tag", "counted", "id",
@@ -40,7 +46,8 @@ struct StatsVerb: ParsableCommand {
         name: .long,
         help: """
             Columns to group by, separated by commas: day, stream, topic, reason, source, tag, \
-            provider. With --observed: day, rule, stream, topic, outcome. (default: day,reason)
+            provider. With --observed: day, rule, stream, topic, outcome. Or only: tenant. \
+            (default: day,reason)
             """
     )
     var by: String?
@@ -66,6 +73,10 @@ struct StatsVerb: ParsableCommand {
     var json: Bool = false
     @OptionGroup var target: Target
 
+    private var isByTenant: Bool {
+        (by ?? "").split { $0 == "," || $0 == " " }.contains("tenant")
+    }
+
     func validate() throws {
         if csv, json { throw ValidationError("Pass either --csv or --json.") }
         if events, by != nil { throw ValidationError("--events does not take --by.") }
@@ -73,6 +84,9 @@ struct StatsVerb: ParsableCommand {
         let filters: [String?] = [stream, topic, reason, source, tag, provider]
         if observed, events || filters.contains(where: { $0 != nil }) {
             throw ValidationError("--observed takes --from, --to and --by, but no other filter.")
+        }
+        if isByTenant, by != "tenant" || observed || filters.contains(where: { $0 != nil }) {
+            throw ValidationError("--by tenant takes --from and --to, and no filter or column.")
         }
     }
 
@@ -88,6 +102,7 @@ struct StatsVerb: ParsableCommand {
         let query: [(StaticString, String)] = given.compactMap { name, value in
             value.map { (name, $0) }
         }
+        if isByTenant { return try listTenants(query.filter { "\($0.0)" != "by" }) }
         let doors: Endpoints = try target.publicDoors()
         if let stream, stream != "*" {
             note(
@@ -116,6 +131,17 @@ struct StatsVerb: ParsableCommand {
         print(
             "ALLOWED counts the messages that checks with a campaign (--tag) allowed."
         )
+    }
+
+    private func listTenants(_ query: [(StaticString, String)]) throws {
+        let counts: Listing<ResponseRow> = try target.adminDoors().call {
+            client throws(ClientError) in try client.tenantCounts(query)
+        }
+        if json { return print(counts.json) }
+        write(counts.rows, StatsVerb.tenantColumns)
+        guard Terminal.isInteractive, !csv, !counts.rows.isEmpty else { return }
+        print("\nCOMPLAINT % and ALLOWED cover only mail with a campaign (--tag).")
+        print("COMPLAINT % leaves out Gmail, which reports no complaints.")
     }
 
     private func listEvents(_ query: [(StaticString, String)], _ doors: Endpoints) throws {
@@ -153,6 +179,9 @@ struct StatsVerb: ParsableCommand {
             let columns: [String] = columns.filter { $0 != "id" }
             let names: [String: String] = [
                 "at": "time", "person": "recipient hash", "counted": "counted in totals",
+                "complaint": "complaints", "complaint_percent": "complaint %",
+                "unsubscribe": "opt-outs", "hard_bounce": "hard bounces",
+                "soft_bounce": "soft bounces",
             ]
             let filters: [String?] = [stream, topic, reason, source, tag, provider]
             let empty: String =

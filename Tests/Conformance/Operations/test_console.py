@@ -431,6 +431,14 @@ def test_gmail_does_not_dilute_the_complaint_rate(browser, fresh):
     go(browser, "Deliverability")
     browser.reads("By campaign", "sale")
     assert "0.40 %, at or above 0.3 %" in browser.text().partition("By campaign")[2]
+    assert "Complaints by tenant" not in browser.text()
+    enter(browser, one.node, one.admin_key)
+    go(browser, "Deliverability")
+    browser.named("summary", "Complaints by tenant").send_keys(ENTER)
+    browser.reads("most complaints first")
+    table = browser.text().partition("most complaints first")[2].partition("Period")[0]
+    assert "demo" in table and "0.40 %, at or above 0.3 %" in table
+    assert browser.findings() == [] and not browser.overflows()
 
 
 @pytest.mark.integration

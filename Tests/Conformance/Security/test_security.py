@@ -205,7 +205,7 @@ def test_console_and_deploy_keys_open_no_admin_route(tenants):
                                 (tenants.by_scope["support"], "demo"), (deploys, "demo")):
                 answer = ask(tenants.node.admin, method, f"{path}?tenant={tenant}", key)
                 refused(answer, method, 403)
-    assert asked >= {"/v1/tenants/export", "/v1/people"}
+    assert asked >= {"/v1/tenants/export", "/v1/people", "/v1/tenants/counts"}
 
 
 def test_admin_key_is_no_api_key(tenants):
