@@ -39,6 +39,11 @@ class Browser:
         self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
             "width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600})
 
+    def use_scheme(self, scheme: str) -> None:
+        """Chooses the light or the dark color scheme."""
+        self.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {
+            "features": [{"name": "prefers-color-scheme", "value": scheme}]})
+
     def text(self) -> str:
         """What the page says now."""
         return self.driver.execute_script("return document.body.innerText")
@@ -52,7 +57,7 @@ class Browser:
         def found():
             with contextlib.suppress(StaleElementReferenceException):
                 return [one for one in self.driver.find_elements(By.CSS_SELECTOR, tag)
-                        if one.is_displayed() and one.accessible_name == name]
+                        if one.accessible_name == name and one.is_displayed()]
             return []
         return eventually(found, f"{tag} named {name!r}; the page says: {self.text()}")[0]
 
@@ -70,10 +75,11 @@ class Browser:
 
     def findings(self) -> list[str]:
         """What axe-core finds wrong with the page, each with its place."""
-        self.driver.execute_script(AXE.read_text(encoding="utf-8"))
+        if not self.driver.execute_script("return 'axe' in window"):
+            self.driver.execute_script(AXE.read_text(encoding="utf-8"))
         found = self.driver.execute_async_script(
-            "const done = arguments[0]; axe.run().then(r => done(r.violations), e => done([{"
-            "id: String(e), nodes: []}]))")
+            "const done = arguments[0]; axe.run({resultTypes: ['violations']})"
+            ".then(r => done(r.violations), e => done([{id: String(e), nodes: []}]))")
         return [f"{one['id']}: {node['html']}" for one in found
                 for node in one["nodes"] or [{"html": ""}]]
 

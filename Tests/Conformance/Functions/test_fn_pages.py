@@ -136,8 +136,7 @@ def test_the_example_in_a_browser(branded, tmp_path):
     browser = Browser(tmp_path)
     try:
         for width, scheme in ((390, "dark"), (1280, "light")):
-            browser.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {
-                "features": [{"name": "prefers-color-scheme", "value": scheme}]})
+            browser.use_scheme(scheme)
             browser.resize(width)
             browser.driver.get(url)
             browser.reads("Example Books", TITLE, "every <b>Friday</b>")

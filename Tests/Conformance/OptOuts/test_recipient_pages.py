@@ -1,5 +1,6 @@
 """Titles, state, languages and looks of the pages that recipients see."""
 
+import itertools
 import json
 
 import pytest
@@ -126,9 +127,9 @@ def test_words_replace_whole_sentences(fresh, tmp_path):
     assert "Avsluta from" not in text and "Unsubscribe from" in text
 
 
-@pytest.fixture(params=["light", "dark"])
-def window(request, shop, tmp_path):
-    """A browser in one color scheme, and a function that checks its page at both widths."""
+@pytest.fixture
+def window(shop, tmp_path):
+    """A browser, and a function that checks its page in both color schemes at both widths."""
     from browser import Browser
     browser = Browser(tmp_path / "browser")
 
@@ -137,13 +138,12 @@ def window(request, shop, tmp_path):
             "Emulation.setUserAgentOverride", {"userAgent": "test", "acceptLanguage": language})
         if path:
             browser.driver.get(f"http://{shop.node.http}{path}")
-        for width in (1280, 390):
+        for width, scheme in itertools.product((1280, 390), ("dark", "light")):
             browser.resize(width)
-            assert browser.findings() == [] and not browser.overflows(), name
-            browser.keep_picture(f"recipient-{name}-{request.param}-{width}")
+            browser.use_scheme(scheme)
+            assert browser.findings() == [] and not browser.overflows(), (name, scheme, width)
+            browser.keep_picture(f"recipient-{name}-{scheme}-{width}")
     try:
-        browser.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {
-            "features": [{"name": "prefers-color-scheme", "value": request.param}]})
         yield browser, look
     finally:
         browser.close()
@@ -198,10 +198,11 @@ def test_a_survey_in_a_browser(shop, window, tmp_path):
         browser.press("Unsubscribe from Weekly news")
         browser.named("input", "Not relevant").click()
         look("survey")
-        color, is_dark = browser.driver.execute_script(
-            "return [getComputedStyle(document.links[0]).color, "
-            "matchMedia('(prefers-color-scheme: dark)').matches]")
-        assert (color == "rgb(255, 212, 0)") == is_dark, "the brand's yellow, only on black"
+        for scheme in ("dark", "light"):
+            browser.use_scheme(scheme)
+            color = browser.driver.execute_script(
+                "return getComputedStyle(document.links[0]).color")
+            assert (color == "rgb(255, 212, 0)") == (scheme == "dark"), "yellow only on black"
     deploy(shop, example(tmp_path, "survey"))
     try:
         answer()
