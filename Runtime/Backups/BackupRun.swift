@@ -45,6 +45,7 @@ package struct BackupOrder: Sendable {
     ///
     /// A damaged node makes only full backups, and no later increment may build on them.
     package var isDamaged = false
+    let recent: RecentBackups
 
     package init(
         store: Store,
@@ -58,7 +59,8 @@ package struct BackupOrder: Sendable {
         lock: RecoveryLock,
         wholeMillis: UInt64,
         place: BackupPlace?,
-        isDamaged: Bool = false
+        isDamaged: Bool = false,
+        recent: RecentBackups = RecentBackups()
     ) {
         self.store = store
         self.directory = directory
@@ -72,6 +74,7 @@ package struct BackupOrder: Sendable {
         self.wholeMillis = wholeMillis
         self.place = place
         self.isDamaged = isDamaged
+        self.recent = recent
     }
 }
 
@@ -224,6 +227,16 @@ package final class BackupRun: Sendable {
         return kept.held?.writes(knowing: held)
     }
 
+    /// Returns the rows of the latest backup in the parent's chain that this node has made.
+    private func rememberedRows(upTo parent: BackupHead) -> RepeatedRows? {
+        let near: [[UInt8]] = [parent.identity] + (parent.parent.map { [$0.identity] } ?? [])
+        if let rows = order.recent.rows(ofFirst: near) { return rows }
+        // Other nodes may write to the same directory. If it is unreadable, nothing is omitted.
+        guard let found = try? order.place?.backups(of: order.clusterID).found else { return nil }
+        let chain: BackupChains = BackupChains(found).chain(to: (path: "", head: parent))
+        return order.recent.rows(ofFirst: chain.links.reversed().map(\.head.identity))
+    }
+
     private func make(
         after parent: BackupHead?,
         provingIn path: String,
@@ -243,9 +256,7 @@ package final class BackupRun: Sendable {
             let most = Limits.incrementKeysCount
             addition = try reader.addition(beyond: known, mostCount: most, order.sketchKey)
             if addition != nil { held.formUnion(known) }
-            // Include the daily statistics starting one day before the parent backup was made,
-            // because that day's counts may not have reached the parent.
-            addition?.firstCountDay = max(CountKey.day(ofMillis: parent?.madeMillis ?? 0), 1) - 1
+            addition?.firstCountDay = CountKey.dayBefore(millis: parent?.madeMillis ?? 0)
         }
         if addition == nil { try beginFull() }
         try leaveRoom(for: addition)
@@ -260,23 +271,20 @@ package final class BackupRun: Sendable {
             proof
         )
         try hand(writer.headBytes)
-        var repeated = RepeatedRows(
-            after: order.place?.memory.repeated.withLock { $0 },
-            parent: addition == nil ? nil : parent,
-            nowMillis: Clock.wallMilliseconds()
-        )
+        let ancestor: RepeatedRows? = addition == nil ? nil : parent.flatMap(rememberedRows)
+        var repeated = RepeatedRows(isFull: addition == nil, nowMillis: Clock.wallMilliseconds())
         var chunk = BackupChunk()
         let (none, secret) = ([UInt8](), order.secret.bytes)
         chunk.add(BackupKind.secret, none.span, secret.span)
         for (name, bytes) in FunctionShelf(folder: order.directory + "/functions").copied() {
-            guard repeated.needs(file: name, bytes) else { continue }
+            guard repeated.needs(file: name, bytes, after: ancestor) else { continue }
             let key = Array(name.utf8)
             chunk.add(BackupKind.file, key.span, bytes.span)
             if chunk.isFull { try hand(writer.seal(chunk.take())) }
         }
         if let addition {
             try reader.forEachRow(of: addition) { table, key, value in
-                guard repeated.needs(table, key, value) else { return }
+                guard repeated.needs(table, key, value, after: ancestor) else { return }
                 chunk.add(table.rawValue, key.span, value.span)
                 if chunk.isFull { try hand(writer.seal(chunk.take())) }
             }
@@ -287,6 +295,7 @@ package final class BackupRun: Sendable {
             while !isEnd {
                 isEnd = try reader.forEachRow(of: table, after: last) { key, value in
                     chunk.add(table.rawValue, key, value)
+                    repeated.remember(table, key, value)
                     guard chunk.isFull else { return true }
                     last = chunk.lastKey
                     return false
@@ -303,7 +312,7 @@ package final class BackupRun: Sendable {
         )
         try hand(writer.finish(end, order.sketchKey))
         repeated.identity = writer.identity
-        order.place?.memory.repeated.withLock { [repeated] in $0 = repeated }
+        order.recent.add(repeated, after: ancestor)
     }
 
     /// Sends the next piece of the backup file to the node's event loop, after waiting until the

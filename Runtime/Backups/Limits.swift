@@ -35,8 +35,11 @@ enum Limits {
     static let incrementKeysCount = 1_000_000
     /// Disk space per record in an increment's test restore, with index, evidence and history.
     static let incrementMarkBytes: UInt64 = 1_024
-    /// Milliseconds after which an increment repeats all settings and functions: just under the
-    /// default interval, so that each hourly increment has them.
+    /// Backups whose rows a node remembers: a full backup and its latest increment, for both the
+    /// schedule and `quell backup`.
+    static let recentBackupsCount: Int = 4
+    /// Milliseconds after which an increment repeats all functions: just under the default
+    /// interval, so that each hourly increment has them.
     static let backupRepeatMillis: UInt64 = 3_500_000
     /// Milliseconds before a failed upload is retried, doubling each time.
     ///

@@ -85,7 +85,6 @@ package struct BackupSchedule {
 /// The state that the node keeps in memory between scheduled backups.
 final class BackupMemory: Sendable {
     let heads = HeadCache()
-    let repeated: Mutex<RepeatedRows?> = Mutex(nil)
     /// The identity of the newest full backup that was uploaded.
     let uploadedFull: Mutex<[UInt8]?> = Mutex(nil)
     /// Locked while an increment is made alongside a full backup, so that the files that the
@@ -120,6 +119,7 @@ package struct BackupPlace: Sendable {
     /// backup.
     package var isInterim: Bool = false
     let memory = BackupMemory()
+    package let recent: RecentBackups = RecentBackups()
     package let watch: BackupWatch = BackupWatch()
 
     /// Lists the cluster's backups in the directory, with each header's `witness` field left empty.

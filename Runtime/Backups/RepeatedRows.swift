@@ -1,61 +1,129 @@
-// Lets a scheduled incremental backup omit unchanged settings, audit log entries, counts and
-// functions.
+// Lets an incremental backup omit the settings, audit log entries, counts and functions that its
+// chain already has.
 //
-// An increment selects new suppression records by write ID. Other rows are not selected that way,
-// and repeating them all every minute would take too much space. The node therefore remembers the
-// hashes of the rows in its last backup, and an increment that builds directly on that backup omits
-// unchanged rows. Once an hour an increment includes them all, so a lost file affects at most an
-// hour of backups.
+// An increment selects new suppression records by write ID. That would miss a setting that repair
+// delivered, because repair stores settings without write IDs. The node therefore remembers the
+// hashes of these rows for its recent backups, and an increment that builds on one of those omits
+// the unchanged rows. If the node remembers no backup of the chain, the increment has all rows.
+//
+// A changed setting goes into two increments, so that no setting depends on a single increment.
+// Functions are repeated once an hour.
 
 import Storage
+import Suppression
+import Synchronization
 import Token
 
-/// The hashes of rows that are already backed up, so that the next incremental backup can omit
-/// those that have not changed.
+/// The hashes of the rows that a backup and its ancestors contain.
 struct RepeatedRows: Sendable {
+    /// The first 128 bits of a row's SHA-256.
+    private typealias Digest = SIMD16<UInt8>
+
     /// The identity of the backup that these rows belong to; empty while the backup is being
     /// written.
     var identity: [UInt8] = []
-    /// The start time of the last backup that included all rows tracked here, even unchanged ones.
-    private let completeMillis: UInt64
-    private let before: Set<[UInt8]>
-    private var digests: Set<[UInt8]> = []
+    let isFull: Bool
+    /// The start time of the last backup that included all functions.
+    private var functionsMillis: UInt64
+    /// The rows that later increments omit.
+    private var stored: Set<Digest> = []
+    /// The settings that only this increment contains.
+    private var storedOnce: Set<Digest> = []
 
-    /// Starts tracking rows for a new backup that builds on `parent`; `last` holds the row hashes
-    /// of this node's previous backup.
-    init(after last: RepeatedRows?, parent: BackupHead?, nowMillis: UInt64) {
-        guard let last, last.identity == parent?.identity, nowMillis >= last.completeMillis,
-            nowMillis - last.completeMillis < Limits.backupRepeatMillis
-        else {
-            (completeMillis, before) = (nowMillis, [])
+    /// Starts tracking the rows of a new backup.
+    init(isFull: Bool, nowMillis: UInt64) {
+        self.isFull = isFull
+        functionsMillis = nowMillis
+    }
+
+    /// Remembers a row of a full backup if increments would otherwise repeat it.
+    mutating func remember(_ table: CopiedTable, _ key: Span<UInt8>, _ value: Span<UInt8>) {
+        guard table == .registers || table == .counts || table == .history else { return }
+        // Increments contain only the counts of recent days.
+        if table == .counts, let count = CountKey(decoding: key),
+            count.day < CountKey.dayBefore(millis: functionsMillis)
+        {
             return
         }
-        (completeMillis, before) = (last.completeMillis, last.digests)
+        let name: [UInt8] = unsafe key.withUnsafeBufferPointer { unsafe Array($0) }
+        guard RepeatedRows.isRepeated(table, name) else { return }
+        let bytes: [UInt8] = unsafe value.withUnsafeBufferPointer { unsafe Array($0) }
+        stored.insert(RepeatedRows.digest(table.rawValue, name, bytes))
     }
 
-    /// Returns whether the new backup must include this database row, and remembers the row's hash
-    /// if later backups may omit it.
-    mutating func needs(_ table: CopiedTable, _ key: [UInt8], _ value: [UInt8]) -> Bool {
-        let isRepeated: Bool =
-            table == .registers || table == .counts
-            || table == .history && key.starts(with: Act.prefix)
-        return !isRepeated || isNew(table.rawValue, key, value)
+    /// Returns whether an increment must include this database row, and remembers the row.
+    mutating func needs(
+        _ table: CopiedTable,
+        _ key: [UInt8],
+        _ value: [UInt8],
+        after ancestor: RepeatedRows?
+    ) -> Bool {
+        guard RepeatedRows.isRepeated(table, key) else { return true }
+        let digest: Digest = RepeatedRows.digest(table.rawValue, key, value)
+        let isNeeded: Bool = ancestor?.stored.contains(digest) != true
+        if isNeeded, table == .registers, ancestor?.storedOnce.contains(digest) != true {
+            storedOnce.insert(digest)
+        } else {
+            stored.insert(digest)
+        }
+        return isNeeded
     }
 
-    /// Returns whether the new backup must include this file of a deployed function, and remembers
-    /// the file's hash if later backups may omit it.
-    mutating func needs(file name: String, _ bytes: [UInt8]) -> Bool {
+    /// Returns whether the backup must include this file of a deployed function, and remembers it.
+    mutating func needs(file name: String, _ bytes: [UInt8], after ancestor: RepeatedRows?) -> Bool
+    {
         // Always include the list of function versions, because a restore uses the list in the last
         // backup that it reads, whichever node made that backup.
-        !name.hasSuffix(".qfn") || isNew(BackupKind.file, Array(name.utf8), bytes)
+        guard name.hasSuffix(".qfn") else { return true }
+        let digest: Digest = RepeatedRows.digest(BackupKind.file, Array(name.utf8), bytes)
+        stored.insert(digest)
+        guard let ancestor, functionsMillis >= ancestor.functionsMillis,
+            functionsMillis - ancestor.functionsMillis < Limits.backupRepeatMillis
+        else { return true }
+        functionsMillis = ancestor.functionsMillis
+        return !ancestor.stored.contains(digest)
     }
 
-    private mutating func isNew(_ kind: UInt8, _ key: [UInt8], _ value: [UInt8]) -> Bool {
-        var digest = FileDigest()
+    private static func isRepeated(_ table: CopiedTable, _ key: [UInt8]) -> Bool {
+        table == .registers || table == .counts || table == .history && key.starts(with: Act.prefix)
+    }
+
+    private static func digest(_ kind: UInt8, _ key: [UInt8], _ value: [UInt8]) -> Digest {
+        var digest: FileDigest = FileDigest()
         digest.update([kind, UInt8(truncatingIfNeeded: key.count)] + key)
         digest.update(value)
-        let bytes: [UInt8] = digest.bytes
-        digests.insert(bytes)
-        return !before.contains(bytes)
+        return Digest(digest.bytes.prefix(Digest.scalarCount))
     }
+}
+
+/// The rows of this node's latest backups, whether scheduled or requested.
+package final class RecentBackups: Sendable {
+    /// Oldest first.
+    private let all: Mutex<[RepeatedRows]> = Mutex([])
+
+    package init() {}
+
+    /// Returns the rows of the first of these backups that the node remembers.
+    func rows(ofFirst identities: [[UInt8]]) -> RepeatedRows? {
+        let known: [RepeatedRows] = all.withLock { $0 }
+        for identity in identities {
+            if let rows = known.first(where: { $0.identity == identity }) { return rows }
+        }
+        return nil
+    }
+
+    /// Remembers a finished backup in place of the increment whose rows it omitted.
+    func add(_ rows: RepeatedRows, after ancestor: RepeatedRows?) {
+        all.withLock { all in
+            all.removeAll { !$0.isFull && $0.identity == ancestor?.identity }
+            all = Array(all.suffix(Limits.recentBackupsCount - 1)) + [rows]
+        }
+    }
+}
+
+extension CountKey {
+    /// The first day whose counts an increment has if its parent was made at this time.
+    ///
+    /// The counts of the previous day may not have reached the parent.
+    static func dayBefore(millis: UInt64) -> UInt16 { max(day(ofMillis: millis), 1) - 1 }
 }

@@ -1,13 +1,21 @@
 """Creates many tenants through the admin API, for tests and benchmarks."""
 
+import base64
 import contextlib
 import json
+import os
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from cluster import DEADLINE, Dialed, Node, exchange, split
 
 CONNECTIONS = 4
+
+
+def logo() -> str:
+    """A data URL with the start and the end of a PNG image, and 5,000 random bytes between."""
+    image = b"\x89PNG\r\n\x1a\n\0" + os.urandom(5_000) + b"\0\0\0\0IEND\xaeB`\x82"
+    return "data:image/png;base64," + base64.b64encode(image).decode()
 
 
 class Admin:
@@ -28,6 +36,12 @@ class Admin:
         """The text of a new API key that may check and suppress."""
         made = self.post("/v1/keys", tenant=tenant, name=name, scopes=["check", "suppress"])
         return str(made["key"])
+
+    def sign_up(self, name: str) -> str:
+        """Adds a tenant with streams and a logo of 5 KB, and returns its API key."""
+        key = self.post("/v1/tenants", name=name, starter=True)["key"]
+        self.post("/v1/pages", tenant=name, pages={"logo": logo()})
+        return str(key)
 
     def close(self) -> None:
         """Closes the connection."""

@@ -314,7 +314,8 @@ final class BackupDriver: BackupControl {
                 lock: lock,
                 wholeMillis: wholeMillis,
                 place: isOwn ? place : nil,
-                isDamaged: node.desk.isDamaged
+                isDamaged: node.desk.isDamaged,
+                recent: place.recent
             )
             let run = BackupRun(order) { [mailbox = node.mailbox] in mailbox.post(.backup($0, $1)) }
             phase = .running(run, id: id)

@@ -145,7 +145,8 @@ def test_increments_do_not_repeat_settings_and_functions(fresh, tmp_path: Path) 
     large = increment(one, folder)
     Api(node).suppress(reader := address())
     small = increment(one, folder)
-    assert small.stat().st_size < 3_000 and large.stat().st_size > 15_000
+    functions = sum(file.stat().st_size for file in node.data.glob("functions/*.qfn"))
+    assert small.stat().st_size < 3_000 < functions < large.stat().st_size < functions + 4_000
 
     node.kill()
     shutil.rmtree(node.data)
