@@ -16,6 +16,6 @@ enum Limits {
     /// Nanoseconds after which a mail is put off: the queue and its write; Postfix waits for ten
     /// minutes.
     static let mailAnswerNanos: UInt64 = 60_000_000_000
-    /// Tenants that a mailbox is tried with whose key no register names.
+    /// Tenants that are tried for an unknown link key whose ID has no hint: 0.25 ms each.
     static let mailTenantsCount = 64
 }

@@ -60,11 +60,13 @@ extension InboundMailService {
 
     /// Whom a sealed mailbox is about.
     func claims(of mailbox: [UInt8], _ id: UInt32) throws(TokenError) -> MailClaims {
-        let owners: [KnownTenant] = worker.catalog.tenants(.hasLinkKey(id))
         // A key that no register names is made from the cluster's secret, once for each tenant.
-        let others = worker.catalog.tenants(.exists, atMost: Limits.mailTenantsCount + owners.count)
-            .filter { tenant in !owners.contains { $0 === tenant } }.prefix(Limits.mailTenantsCount)
-        for tenant in owners + others {
+        let candidates: [KnownTenant] =
+            worker.catalog.tenants(.hasLinkKey(id))
+            + worker.catalog.tenants(.linkKeyHint(TokenKey.hint(in: id)))
+            + worker.catalog.tenants(.exists, atMost: Limits.mailTenantsCount)
+        var tried: Set<TenantID> = []
+        for tenant in candidates where tried.insert(tenant.id).inserted {
             do throws(TokenError) {
                 return try tenant.ring.openMailbox(mailbox, nowMillis: worker.now().wallMillis)
             } catch {

@@ -23,11 +23,13 @@ package enum TenantTrait: ShardKey {
     case hasSecret(String)
     /// Has a link key with this ID, deleted or not.
     case hasLinkKey(UInt32)
+    /// The IDs of its new link keys begin with this hint.
+    case linkKeyHint(UInt32)
 }
 
 extension KnownTenant {
     fileprivate var traits: Set<TenantTrait> {
-        var traits: Set<TenantTrait> = [.exists, .named(name)]
+        var traits: Set<TenantTrait> = [.exists, .named(name), .linkKeyHint(TokenKey.hint(of: id))]
         for key in ring.keys { traits.insert(.hasLinkKey(key.id)) }
         if isErased { traits.insert(.erased) }
         if !settings.retention.isEmpty { traits.insert(.hasRetention) }

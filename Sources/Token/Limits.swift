@@ -3,6 +3,8 @@
 enum Limits {
     /// Keys that cluster.key keeps: 65 bytes each, within the 1,024 of a key's file.
     static let clusterKeysCount = 15
+    /// Bits of a link key's ID that come from its tenant's ID: 20 of 20,000 tenants share them.
+    static let tenantHintBits: Int = 10
     /// Marks that one undo token may name: 32 topics that a page offers, and the eight effects that
     /// its function may add.
     static let undoItemsCount = 40

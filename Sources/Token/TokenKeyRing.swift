@@ -32,7 +32,7 @@ public struct TokenMaster: Equatable, Sendable {
 
 /// One key of a tenant with everything derived from it.
 public struct TokenKey: Sendable {
-    /// Random, unique within the tenant.
+    /// Unique within the tenant.
     public let id: UInt32
     /// When it was made, by the wall clock of whoever made it; orders keys for minting.
     public let createdSeconds: UInt64
@@ -74,10 +74,23 @@ public struct TokenKey: Sendable {
         mailbox = MailboxKey(master: bytes, context: context)
     }
 
-    /// An id for a key that is about to be made.
-    public static func randomID() -> UInt32 {
-        var generator = SystemRandomNumberGenerator()
-        return UInt32.random(in: 1 ... .max, using: &generator)
+    /// Returns an ID for a tenant's next key: the tenant's hint, followed by random bits.
+    ///
+    /// A `mailto:` address has room for its key's ID but not for its tenant. If a restore loses the
+    /// key, the hint tells which few tenants to try.
+    public static func randomID(for tenant: TenantID) -> UInt32 {
+        let randomBits: Int = UInt32.bitWidth - Limits.tenantHintBits
+        return hint(of: tenant) << randomBits | UInt32.random(in: 1..<(UInt32(1) << randomBits))
+    }
+
+    /// The leading bits of a tenant's ID.
+    public static func hint(of tenant: TenantID) -> UInt32 {
+        UInt32(tenant.raw >> (UInt64.bitWidth - Limits.tenantHintBits))
+    }
+
+    /// The hint in a key's ID; these bits are random in keys from before release 0.6.0.
+    public static func hint(in id: UInt32) -> UInt32 {
+        id >> (UInt32.bitWidth - Limits.tenantHintBits)
     }
 }
 

@@ -70,7 +70,9 @@ extension AdminService {
 
     /// A key that nobody has yet.
     func freshLinkKey(of tenant: TenantID, _ secret: ClusterSecret) -> Setting {
-        let id = TokenKey.randomID()
+        let taken: [UInt32] = catalog.tenant(tenant)?.ring.keys.map(\.id) ?? []
+        var id: UInt32
+        repeat { id = TokenKey.randomID(for: tenant) } while taken.contains(id)
         let name = Setting.tokenKey(tenant, id: id, createdSeconds: 0, sealedMaster: [])
             .registerName
         let source = catalog.linkSecrets.used?.secret ?? secret
