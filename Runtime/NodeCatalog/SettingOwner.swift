@@ -57,6 +57,9 @@ struct OwnedSettings: Sendable {
     private(set) var byName: ShardedTable<[UInt8], Register> = ShardedTable()
     private var parts: ShardedTable<SettingOwner, Part> = ShardedTable()
 
+    /// The tenants that have, or have had, an announced forwarder.
+    private(set) var forwardingTenants: Set<TenantID> = []
+
     /// Every owner that has a setting.
     var owners: [SettingOwner] { parts.values.map(\.owner) }
 
@@ -76,6 +79,11 @@ struct OwnedSettings: Sendable {
         var added: [SettingOwner: [Register]] = [:]
         var changed: Set<SettingOwner> = []
         for name in names where byName[name] != believed[name] {
+            // A new signer changes no part, so retiring an admin key rebuilds no tenant.
+            if let new = believed[name], byName[name]?.says(as: new) == true {
+                byName[name] = new
+                continue
+            }
             if let owner = byName[name].flatMap(SettingOwner.init) {
                 changed.insert(owner)
                 parts[owner]?.names.remove(name)
@@ -86,7 +94,10 @@ struct OwnedSettings: Sendable {
                 continue
             }
             added[owner, default: []].append(register)
-            if parts[owner] == nil { parts[owner] = Part(owner: owner) }
+            if parts[owner] == nil {
+                parts[owner] = Part(owner: owner)
+                if case .forwarders(let tenant) = owner { forwardingTenants.insert(tenant) }
+            }
             parts[owner]?.names.insert(name)
         }
         return (changed, added)

@@ -64,6 +64,10 @@ public struct Signatories: Sendable {
     /// Each admin's latest version of each setting, indexed by the setting's name and then by the
     /// admin key.
     private var kept: [[UInt8]: [[UInt8]: Register]] = [:]
+    /// For each admin key, the names of the settings that would change if the key were retired.
+    ///
+    /// The unsigned settings are listed under the empty key.
+    private var dependents: [[UInt8]: Set<[UInt8]>] = [:]
     private var secret: Register?
     /// The names of the settings whose effective value has changed since the last call of
     /// `takeChanged`.
@@ -131,6 +135,8 @@ public struct Signatories: Sendable {
     /// key is retired or unknown.
     public func doubts(_ register: Register) -> RegisterFault? {
         guard let roster else { return nil }
+        // The usual case needs no decoding.
+        if !register.hasFoundingName, roster.admins.contains(register.patron) { return nil }
         switch register.standing {
         case .unknown, .secret: return nil
         case .recovery:
@@ -212,27 +218,44 @@ public struct Signatories: Sendable {
         return isAlone ? register : register.filed
     }
 
-    /// Returns the settings that another admin must sign again before `admin` is retired.
+    /// Returns settings that another admin must sign again before `admin` is retired, and how many
+    /// remain beyond those.
     ///
     /// The result includes unsigned settings. On disk, those share their names with the settings
     /// signed by the cluster's first admin key, so that key could overwrite them.
-    public func resting(on admin: [UInt8]) -> [(register: Register, generation: UInt64)] {
-        believed.values.compactMap { register -> (register: Register, generation: UInt64)? in
-            guard register.standing == .setting, register.name != Setting.votersName,
-                register.patron == admin || register.patron.isEmpty
-            else { return nil }
-            let others = (kept[register.name] ?? [:]).filter { patron, other in
-                patron != admin && !patron.isEmpty && doubts(other) == nil
-            }
-            let next = others.values.max { $1.wins(over: $0) }
-            if next?.says(as: register) == true { return nil }
-            // If another admin's value has the same version number (generation), use the next
-            // number. A tie is decided by comparing bytes that include the signer, so the newly
-            // signed setting might lose.
-            let isTied = next?.generation == register.generation
-            return (register, register.generation + (isTied ? 1 : 0))
+    public func resting(
+        on admin: [UInt8],
+        atMost count: Int
+    ) -> (batch: [(register: Register, generation: UInt64)], remainingCount: Int) {
+        let signed: Set<[UInt8]> = dependents[admin] ?? []
+        let unsigned: [[UInt8]] = (dependents[[]] ?? []).filter {
+            generationToSignAgain($0, without: admin) != nil
         }
-        .sorted { $0.register.name.lexicographicallyPrecedes($1.register.name) }
+        let names: [[UInt8]] = Array((unsigned + signed.prefix(count)).prefix(count))
+        var batch: [(register: Register, generation: UInt64)] = []
+        for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            if let register = believed[name],
+                let generation = generationToSignAgain(name, without: admin)
+            {
+                batch.append((register, generation))
+            }
+        }
+        return (batch, unsigned.count + signed.count - names.count)
+    }
+
+    /// Returns the version number (generation) under which a setting must be signed again to stay
+    /// in effect without `admin`; nil if it need not be.
+    private func generationToSignAgain(_ name: [UInt8], without admin: [UInt8]) -> UInt64? {
+        guard let register = believed[name], name != Setting.votersName else { return nil }
+        var next: Register?
+        for (patron, other) in kept[name] ?? [:]
+        where patron != admin && !patron.isEmpty && doubts(other) == nil {
+            if next.map(other.wins) ?? true { next = other }
+        }
+        guard next?.says(as: register) != true, register.standing == .setting else { return nil }
+        // If another admin's value has the same generation, use the next number. A tie is decided
+        // by comparing bytes that include the signer, so the newly signed setting might lose.
+        return register.generation + (next?.generation == register.generation ? 1 : 0)
     }
 
     /// The current list of admin keys, for the caller to edit when it adds or retires a key.
@@ -282,9 +305,15 @@ public struct Signatories: Sendable {
 
     private mutating func believe(_ name: [UInt8]) {
         let now: Register? = best(of: name)
-        guard now != believed[name] else { return }
-        believed[name] = now
-        changed.insert(name)
+        let before: Register? = believed[name]
+        if now != before {
+            believed[name] = now
+            changed.insert(name)
+        }
+        if let patron = before?.patron { dependents[patron]?.remove(name) }
+        if let patron = now?.patron, generationToSignAgain(name, without: patron) != nil {
+            dependents[patron, default: []].insert(name)
+        }
     }
 }
 
@@ -300,6 +329,12 @@ extension Register {
         case .signers?: .roster
         default: .setting
         }
+    }
+
+    /// Whether the name permits `isOfFounding` to be true.
+    fileprivate var hasFoundingName: Bool {
+        name.starts(with: "cluster".utf8) || name.starts(with: "recovery".utf8)
+            || name.starts(with: "signers".utf8)
     }
 
     /// The decoded setting; nil if its kind is unknown or its value is malformed.
@@ -319,7 +354,7 @@ extension Register {
     }
 
     /// Whether two settings are equal apart from their signers.
-    fileprivate func says(as other: Register) -> Bool {
+    package func says(as other: Register) -> Bool {
         generation == other.generation && final == other.final && value == other.value
     }
 }

@@ -151,13 +151,16 @@ private func tenants(_ signatories: Signatories) -> Set<String> {
             said(tenant(3, "old"), by: leaked), said(tenant(3, "later"), by: heir, 2),
         ])
         let before = tenants(node.signatories)
-        let resting = node.signatories.resting(on: leaked)
+        let first = node.signatories.resting(on: leaked, atMost: 1)
+        #expect(first.batch.count == 1 && first.remainingCount == 1)
+        let resting = node.signatories.resting(on: leaked, atMost: 2).batch
         #expect(resting.map(\.generation) == [3, 1])
         for (register, generation) in resting {
             guard let setting = register.setting else { continue }
             node.hear(said(setting, by: heir, generation, final: register.final))
         }
-        #expect(node.signatories.resting(on: leaked).isEmpty)
+        let last = node.signatories.resting(on: leaked, atMost: 2)
+        #expect(last.batch.isEmpty && last.remainingCount == 0)
         node.hear(said(.signers(both.retiring(leaked)), by: root, 2))
         #expect(tenants(node.signatories) == before && before == ["z", "ended gone", "later"])
     }

@@ -167,8 +167,11 @@ extension AdminService {
         }
         return try whenFresh(exchange, by: admin) { service in
             let roster = try service.signedRoster(word) { $0.retiring(key.publicKey) }
-            let resting = service.signatories.resting(on: key.publicKey)
-            let again = resting.prefix(Limits.signedAtOnceCount).map { register, generation in
+            let (batch, remaining) = service.signatories.resting(
+                on: key.publicKey,
+                atMost: Limits.signedAtOnceCount
+            )
+            let again = batch.map { register, generation in
                 admin.signed(
                     name: register.name,
                     generation: min(generation, Suppression.Limits.generationsEnd - 1),
@@ -176,7 +179,6 @@ extension AdminService {
                     value: register.value
                 )
             }
-            let remaining = resting.count - again.count
             let reply = AdminAnswer.object { json in
                 json.field("name", key.name)
                 json.field("signed", again.count)
