@@ -113,7 +113,7 @@ package struct ForwarderRoutes {
                 json.endObject()
             }
             json.endArray()
-            json.field("assumed", worker.catalog.tenantsWithAssumedForwarder.contains(tenant.id))
+            json.field("assumed", worker.catalog.assumesForwarder(of: tenant.id))
             json.endObject()
         }
     }

@@ -80,9 +80,7 @@ struct EchoFilter {
             worker.catalog.status(of: $0, tenant.id).repairs
         }
         // Another provider's list is filled by a user's own code, which announces nothing.
-        guard
-            !isAssumed || services.isEmpty
-                || worker.catalog.tenantsWithAssumedForwarder.contains(tenant.id)
+        guard !isAssumed || services.isEmpty || worker.catalog.assumesForwarder(of: tenant.id)
         else { return nil }
         self.worker = worker
         self.isAssumed = isAssumed

@@ -455,6 +455,18 @@ package final class Catalog: Sendable {
         return found.sorted { $0.order < $1.order }
     }
 
+    /// A tenant's API keys, revoked or not, ordered by name.
+    package func keys(of tenant: TenantID) -> [KnownKey] {
+        (keyTable.ownersByTenant[tenant] ?? []).compactMap { keyTable.byOwner[$0] }
+            .filter { (anyKey(principal: $0.principal) ?? $0).order == $0.order }
+            .sorted { $0.name < $1.name }
+    }
+
+    /// The tenants that are not deleted and may have an announced forwarder, ordered by ID.
+    package var forwardingTenants: [KnownTenant] {
+        settings.forwardingTenants.sorted().compactMap(tenant).filter { !$0.isDeleted }
+    }
+
     /// A tenant's API key of this name, revoked or not.
     package func key(of tenant: TenantID, named name: String) -> KnownKey? {
         keyTable.byOwner[.key(tenant, name: Array(name.utf8))]

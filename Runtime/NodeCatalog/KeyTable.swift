@@ -7,6 +7,7 @@ import Suppression
 struct KeyTable: Sendable {
     private(set) var byPrincipal: ShardedTable<UInt64, KnownKey> = ShardedTable()
     private(set) var byOwner: ShardedTable<SettingOwner, KnownKey> = ShardedTable()
+    private(set) var ownersByTenant: ShardedTable<TenantID, Set<SettingOwner>> = ShardedTable()
     /// When the keys of `byPrincipal` expire, in milliseconds since 1970 and in no order.
     private(set) var expiries: [UInt64] = []
     /// The keys of `byPrincipal` that are not revoked.
@@ -18,9 +19,13 @@ struct KeyTable: Sendable {
     mutating func set(_ key: KnownKey?, for owner: SettingOwner) {
         if let old = byOwner[owner] {
             rank(old.principal) { all in all.removeAll { $0.order == old.order } }
+            ownersByTenant[old.tenant]?.remove(owner)
         }
         byOwner[owner] = key
-        if let key { rank(key.principal) { $0.append(key) } }
+        guard let key else { return }
+        rank(key.principal) { $0.append(key) }
+        if ownersByTenant[key.tenant] == nil { ownersByTenant[key.tenant] = [] }
+        ownersByTenant[key.tenant]?.insert(owner)
     }
 
     /// Changes the keys of one principal, and chooses the one that counts.

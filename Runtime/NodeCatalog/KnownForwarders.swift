@@ -15,16 +15,16 @@ extension Catalog {
             ?? ForwarderStatus()
     }
 
-    /// The tenants that count as forwarding everything to every provider.
+    /// Whether a tenant counts as forwarding everything to every provider.
     ///
     /// Forwarders of earlier releases do not announce themselves, and a restore can lose an
     /// announcement. Upgrades and restores both write the format's register again.
-    package var tenantsWithAssumedForwarder: Set<TenantID> {
+    package func assumesForwarder(of tenant: TenantID) -> Bool {
         let generation: UInt64? = registers[Setting.format(0).registerName]?.generation
-        guard !has(.forwarders) || generation != 1 else { return [] }
-        let readers: [KnownKey] = keys {
+        guard !has(.forwarders) || generation != 1, registers(of: .forwarders(tenant)).isEmpty
+        else { return false }
+        return keys(of: tenant).contains {
             !$0.isRevoked && $0.scopes.union($0.asleep).contains(.changes)
         }
-        return Set(readers.map(\.tenant)).filter { registers(of: .forwarders($0)).isEmpty }
     }
 }

@@ -163,6 +163,9 @@ private func compare(_ catalog: Catalog, with believed: [Register], _ secret: Cl
     try #require(believed.allSatisfy { catalog.registers[$0.name] == $0 })
     try #require(catalog.allTenants.map(text) == tenants.map(text))
     try #require(catalog.keys { _ in true }.map(text) == keys.map(text))
+    for id in Author.tenants {
+        try #require(catalog.keys(of: id).map(text) == keys.filter { $0.tenant == id }.map(text))
+    }
     try #require(catalog.keyExpiries.sorted() == keys.compactMap(\.limits.expiresMillis).sorted())
     try #require(catalog.unusable == whole.unusable.sorted())
     try #require(catalog.sharedSecrets == whole.sharedSecrets)
@@ -264,6 +267,36 @@ private func compare(_ catalog: Catalog, with believed: [Register], _ secret: Cl
             #expect(text(of: catalog.tenant(id)) == text(of: rebuilt.tenant(id)))
         }
         #expect(catalog.tenant(id)?.linkSecretIDs == [2])
+    }
+
+    @Test("retiring an admin key rebuilds no tenant, whichever signer wins", arguments: [1, 2])
+    func keepsSignedAgain(retired: Int) throws {
+        let author = Author(dice: SplitMix(seed: 1))
+        let file = try #require(ClusterKeyFile(text: Array(author.key.hex.utf8)))
+        let (old, new): ([UInt8], [UInt8]) = (Author.bytes(retired), Author.bytes(3 - retired))
+        let roster = Roster(founder: Author.founder, admins: [old, new])
+        let id: TenantID = Author.tenants[0]
+        let name: [UInt8] = Setting.tenant(id, name: "shop", sealedPepper: []).registerName
+        let pepper = author.secret.seal(author.secret.pepper(of: id), for: .pepper, register: name)
+        let shop = Setting.tenant(id, name: "shop", sealedPepper: pepper)
+        let first: [Register] = [
+            author.signed(.signers(roster), by: Author.root, 1, final: false),
+            author.signed(shop, by: old, 1, final: false),
+        ]
+        var signatories = Signatories()
+        _ = signatories.keep(author.founding + first) { _ in true }
+        _ = signatories.takeChanged()
+        let before = Catalog(signatories, file, opened: nil)
+        let tenant: KnownTenant = try #require(before.tenant(id))
+
+        signatories.keep(author.signed(shop, by: new, 1, final: false))
+        let next = Setting.signers(roster.retiring(old))
+        signatories.keep(author.signed(next, by: Author.root, 2, final: false))
+        let previous = (catalog: before, changed: signatories.takeChanged())
+        let after = Catalog(signatories, file, opened: before.secret, previous: previous)
+
+        #expect(after.tenant(id) === tenant && after.registers[name]?.author == new)
+        #expect(signatories.resting(on: new, atMost: 2).batch.map(\.register.name) == [name])
     }
 
     @Test("a change rebuilds only its owner, and leaves the earlier catalog as it was")

@@ -57,8 +57,8 @@ extension AdminService {
             json.key("assumed_forwarders")
             json.beginArray()
             // Before the upgrade is finalized, an operator cannot store the choice.
-            let assumed: Set<TenantID> = catalog.tenantsWithAssumedForwarder
-            for tenant in tenants where catalog.has(.forwarders) && assumed.contains(tenant.id) {
+            for tenant in tenants where catalog.has(.forwarders) {
+                guard catalog.assumesForwarder(of: tenant.id) else { continue }
                 let name: [UInt8] = tenant.name
                 json.string(name.span)
             }

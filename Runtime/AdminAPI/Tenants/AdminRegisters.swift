@@ -208,7 +208,7 @@ extension AdminService {
     func keys(_ call: Call, into answer: inout HTTPAnswer) throws {
         // An admin can revoke keys before a restoration makes them work again.
         let tenant = try tenant(named: parameter(call, "tenant"), orDeleted: true)
-        let keys = catalog.keys { $0.tenant == tenant.id }
+        let keys = catalog.keys(of: tenant.id)
         list("keys", keys, into: &answer) { key, json in
             json.field("tenant", text(tenant.name))
             json.field("name", key.name)

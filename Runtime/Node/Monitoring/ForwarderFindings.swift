@@ -7,7 +7,7 @@ import Suppression
 extension Catalog {
     func forwarderFindings(nowMillis: UInt64) -> [HealthFinding] {
         var found: [HealthFinding] = []
-        for tenant in tenants(.active) {
+        for tenant in forwardingTenants {
             let all: [ProviderForwarder] = forwarders(of: tenant.id)
             let running: [ProviderForwarder] = all.filter {
                 !status(of: $0, tenant.id).isStopped(nowMillis: nowMillis)
