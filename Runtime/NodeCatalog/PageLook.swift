@@ -130,8 +130,13 @@ package final class PageLook: Sendable {
         guard coded.allSatisfy({ isPlain($0, or: "+/=") }),
             let image = Data(base64Encoded: Data(coded))
         else { return false }
-        // One that was cut off lacks its end.
-        return kinds.contains { text.starts(with: $0.start.utf8) && image.contains($0.end) }
+        guard let kind = kinds.first(where: { text.starts(with: $0.start.utf8) }) else {
+            return false
+        }
+        // One that was cut off lacks its end. A starting node checks every logo, so the search
+        // begins where the marker usually is.
+        let bytes: [UInt8] = Array(image)
+        return bytes.indices.reversed().contains { bytes[$0...].starts(with: kind.end) }
     }
 
     private static func isContact(_ text: [UInt8]) -> Bool {
