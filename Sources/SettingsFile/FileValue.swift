@@ -63,12 +63,13 @@ struct FileValue {
 /// Reads YAML, and therefore JSON.
 struct FileReader {
     private let name: String
-    private var valuesCount: Int = 0
+    private var remainingValuesCount: Int = Limits.aliasedValuesCount
 
     /// Reads a file; `-` is standard input.
     static func read(_ path: String) throws(Failure) -> FileValue {
         var reader = FileReader(name: path == "-" ? "standard input" : path)
         let text: String = try reader.text(of: try reader.bytes(at: path))
+        reader.remainingValuesCount += text.utf8.count
         let root: Yams.Node?
         do throws(ConfigError) { root = try YAMLSyntax.parse(text, name: reader.name) } catch {
             throw Failure(.configuration, error.description)
@@ -91,7 +92,7 @@ struct FileReader {
             throw Failure(.configuration, "\(name): cannot be read; check the path and permissions")
         }
         guard bytes.count <= Limits.fileBytes else {
-            throw Failure(.configuration, "\(name): larger than 16 MiB; use a file for each tenant")
+            throw Failure(.configuration, "\(name): larger than 1 GiB; use a file for each tenant")
         }
         return bytes
     }
@@ -118,8 +119,8 @@ struct FileReader {
         depth: Int
     ) throws(Failure) -> FileValue {
         let here = FileValue(place: "\(name):\(line ?? 1)", content: .nothing)
-        valuesCount += 1
-        guard valuesCount <= Limits.valuesCount, depth <= Limits.depthCount else {
+        remainingValuesCount -= 1
+        guard remainingValuesCount >= 0, depth <= Limits.depthCount else {
             throw here.fault("too many values, or too deeply nested")
         }
         switch node {
