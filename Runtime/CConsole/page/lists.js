@@ -1,32 +1,59 @@
-// The Lists page: each tenant's streams and topics.
+// The Lists page: the streams and topics of a few tenants at a time, with a search for the others.
+
+/** Tenants on the page at once; each takes two requests. */
+const listedTenantsCount = 20;
 
 async function lists() {
   const names = await tenants();
-  return Promise.all(names.map(async (tenant) => {
-    const [{ streams }, { topics }] =
-      await Promise.all([get("v1/streams", { tenant }), get("v1/topics", { tenant })]);
-    const add = (path, text, members) => make("form", {
-      onsubmit: (event) => {
-        event.preventDefault();
-        /** @type {Record<string, FormDataEntryValue>} */
-        const body = { tenant, ...Object.fromEntries(new FormData(event.target)) };
-        attempt(async () => {
-          await ask("POST", path, {}, body);
-          await fill("lists");
-          say(`Added: ${body.name}.`);
-        }, event.target.querySelector("button"));
-      },
-    }, ...members, field(text, input("name")), make("button", {}, "Add"));
-    const open = streams.filter((one) => !one.deleted);
-    const names = (stream) => topics.filter((one) => !one.deleted && one.stream === stream)
-      .map((one) => one.name);
-    return make("section", { "aria-label": tenant },
-      make("h2", {}, tenant),
-      table(["Stream", "Class", "Topics"], open.map((stream) =>
-        [stream.name, stream.class, names(stream.name).join(", ") || "-"])),
-      isAdmin() && open.length > 0 ? add("v1/topics", "New topic",
-        [field("In stream", select("stream", open.map((one) => one.name)))]) : null,
-      isAdmin() ? add("v1/streams", "New stream",
-        [field("Class", select("class", ["marketing", "transactional"]))]) : null);
-  }));
+  if (names.length <= listedTenantsCount) return Promise.all(names.map(listsOf));
+  const result = make("div");
+  const search = async (text) => {
+    // A name sorts before all others that begin with it, so every tenant can be reached.
+    const found = names.filter((name) => name.startsWith(text));
+    const shown = found.slice(0, listedTenantsCount);
+    const sections = await Promise.all(shown.map(listsOf));
+    result.replaceChildren(make("p", { role: "status" },
+      `Showing ${shown.length} of ${number(found.length)} tenants.`), ...sections);
+  };
+  await search("");
+  const form = make("form", {
+    role: "search",
+    onsubmit: (event) => {
+      event.preventDefault();
+      const text = String(new FormData(event.target).get("tenant")).trim().toLowerCase();
+      attempt(() => search(text), event.target.querySelector("button"));
+    },
+  }, field("Tenant name begins with", input("tenant", { required: false })),
+  make("button", {}, "Search"));
+  return [form, result];
+}
+
+/** One tenant's section of the page. */
+async function listsOf(tenant) {
+  const [{ streams }, { topics }] =
+    await Promise.all([get("v1/streams", { tenant }), get("v1/topics", { tenant })]);
+  const add = (path, text, members) => make("form", {
+    onsubmit: (event) => {
+      event.preventDefault();
+      /** @type {Record<string, FormDataEntryValue>} */
+      const body = { tenant, ...Object.fromEntries(new FormData(event.target)) };
+      attempt(async () => {
+        await ask("POST", path, {}, body);
+        section.replaceWith(await listsOf(tenant));
+        say(`Added: ${body.name}.`);
+      }, event.target.querySelector("button"));
+    },
+  }, ...members, field(text, input("name")), make("button", {}, "Add"));
+  const open = streams.filter((one) => !one.deleted);
+  const names = (stream) => topics.filter((one) => !one.deleted && one.stream === stream)
+    .map((one) => one.name);
+  const section = make("section", { "aria-label": tenant },
+    make("h2", {}, tenant),
+    table(["Stream", "Class", "Topics"], open.map((stream) =>
+      [stream.name, stream.class, names(stream.name).join(", ") || "-"])),
+    isAdmin() && open.length > 0 ? add("v1/topics", "New topic",
+      [field("In stream", select("stream", open.map((one) => one.name)))]) : null,
+    isAdmin() ? add("v1/streams", "New stream",
+      [field("Class", select("class", ["marketing", "transactional"]))]) : null);
+  return section;
 }

@@ -3,6 +3,7 @@
 `QUELL_PICTURES=FOLDER` keeps a picture of each page at 1,280 and 390 pixels.
 """
 
+import contextlib
 import json
 import re
 import urllib.parse
@@ -13,6 +14,7 @@ from api import Api, one_click, problem
 from cluster import Cluster, address, call, eventually, quell
 from fn import deploy, edit, greet
 from planted import delete, linked
+from tenancy import Admin
 
 ENTER = "\ue007"
 """The Enter key in the WebDriver protocol."""
@@ -460,6 +462,25 @@ def test_repair_with_its_differences(browser, three, tmp_path):
     browser.press("Compare")
     browser.reads("All nodes have the same records.")
     eventually(victim.is_ready, "n3 trusts itself again")
+
+
+@pytest.mark.integration
+def test_lists_of_many_tenants(browser, fresh):
+    """The page loads 20 tenants; the search reaches the others, and survives adding a stream."""
+    one = fresh()
+    with contextlib.closing(Admin(one.node)) as admin:
+        for number in range(24):
+            admin.post("/v1/tenants", name=f"shop-{number:02}")
+    browser.resize(390)
+    enter(browser, one.node, one.admin_key)
+    go(browser, "Lists")
+    assert "Showing 20 of 25 tenants." in browser.text() and "shop-23" not in browser.text()
+    browser.write("Tenant name begins with", "Shop-23" + ENTER)
+    browser.reads("Showing 1 of 1 tenants.", "shop-23")
+    browser.write("New stream", "alerts" + ENTER)
+    browser.reads("Added: alerts.", "shop-23", "In stream")
+    assert "alerts" in quell("stream", "list", "--tenant", "shop-23", "--cluster", one.file).stdout
+    assert browser.findings() == [] and not browser.overflows()
 
 
 def fill_more(cluster, count, tmp_path):
