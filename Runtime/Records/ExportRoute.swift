@@ -250,13 +250,14 @@ extension JSONWriter {
     /// One row of an export.
     mutating func exported(_ row: ExportRow, _ mark: Mark?, atSeconds seconds: UInt64) {
         // `since` stays when an opt-out is repeated, so an import compares consents with this.
-        let latest: UInt64? = mark?.suppressions.filter { $0.isLive(atSeconds: seconds) }
-            .map(\.time.wallMillis).filter { $0 > 0 }.max()
-        beginObject()
-        field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
-        members(ofRecord: row)
-        if let latest { field("latest", Timestamp.text(millis: latest)) }
-        endObject()
+        var row: ExportRow = row
+        let live: [SuppressingDot] =
+            mark?.suppressions.filter { $0.isLive(atSeconds: seconds) } ?? []
+        if let write = live.max(by: { $0.time < $1.time }), let since = row.sinceMillis {
+            let millis: UInt64 = write.time.wallMillis
+            row.latest = (millis, write.source == .imported && millis > since)
+        }
+        exportRow(row)
     }
 }
 
