@@ -57,6 +57,8 @@ public enum Feature: String, CaseIterable, Sendable {
     case lookupTables = "lookup_tables"
     case edgeReports = "edge_reports"
     case essentialStreams = "essential_streams"
+    case historyGaps = "history_gaps"
+    case clickTimes = "click_times"
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -121,6 +123,8 @@ public enum Feature: String, CaseIterable, Sendable {
         case .lookupTables: (6, "lookup tables in functions")
         case .edgeReports: (6, "addresses for cache nodes, and their relayed reports")
         case .essentialStreams: (6, "essential streams")
+        case .historyGaps: (7, "restoring the start of the history after an outage")
+        case .clickTimes: (7, "the time of a replayed click in the history")
         }
     }
 }

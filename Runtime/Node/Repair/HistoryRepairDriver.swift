@@ -42,6 +42,11 @@ final class HistoryRepairDriver {
     private var machine: HistoryRepair = HistoryRepair()
     /// The report on the records, and who gets it once the running comparison has ended.
     private var waiting: (report: RepairReport, began: RunningTime, done: (RepairReport) -> Void)?
+    /// When to examine the gaps of the history, after a comparison that a peer runs.
+    private var closeGapsAt: RunningTime?
+
+    /// Nanoseconds without a request after which a peer's comparison has probably ended.
+    private static let quietNanos: UInt64 = 500_000_000
 
     init(on node: NodeLoop) { self.node = node }
 
@@ -65,6 +70,7 @@ final class HistoryRepairDriver {
 
     func received(_ message: HistoryMessage, number: UInt32, from peer: NodeID) {
         machine.received(message, number: number, from: peer)
+        if case .compare(_, isDry: false) = message { closeGapsSoon() }
     }
 
     func unlinked(_ peer: NodeID) { machine.unlinked(peer) }
@@ -73,6 +79,7 @@ final class HistoryRepairDriver {
 
     /// Once a turn, after the events of the store and of peers.
     func turn() {
+        if let due = closeGapsAt, node.now().running >= due { closeGaps() }
         guard !machine.isIdle else { return }
         let now: RunningTime = node.now().running
         let tables = StoredHistory(store: node.store)
@@ -98,6 +105,7 @@ final class HistoryRepairDriver {
             }
             let known: [HistoryRow] = rows.filter { $0.position[0] != HistoryRow.settingsTable }
             node.store.change(.merge(ticket: ticket, known, isDry: isDry, rule))
+            if !isDry { closeGapsSoon() }
         case .deleteDamaged(let range):
             node.log.warning(
                 "deleting history rows with a wrong checksum; repair copies those that peers have"
@@ -109,7 +117,27 @@ final class HistoryRepairDriver {
         }
     }
 
+    private func closeGapsSoon() { closeGapsAt = node.now().running + Self.quietNanos }
+
+    /// Restores the time from which the history is complete, as far as no row is missing.
+    private func closeGaps() {
+        closeGapsAt = nil
+        guard node.catalog.has(.historyGaps), !node.core.isDamaged else { return }
+        let horizons: [TenantID: [Reason: UInt64]] = node.catalog.horizons(
+            nowMillis: node.now().wallMillis
+        )
+        let erased: Set<TenantID> = Set(node.catalog.tenants(.erased).map(\.id))
+        let rule: HistoryChange.GapRule = { gap, own, held in
+            let tenant: TenantID = gap.key.person.tenant
+            let horizon: UInt64 = horizons[tenant]?[gap.key.reason] ?? 0
+            return erased.contains(tenant)
+                || HistoryGapRule().closes(gap, in: own, held: held, horizonMillis: horizon)
+        }
+        node.store.change(.closeGaps(rule))
+    }
+
     private func finish(_ history: HistoryComparison) {
+        if !history.isDry { closeGaps() }
         guard let (records, began, done) = waiting.take() else { return }
         var report: RepairReport = records
         report.history = history

@@ -56,7 +56,7 @@ public struct HistoryMerge: Sendable {
 }
 
 /// The fields of a past suppression that the merge needs.
-private struct PastFields {
+struct PastFields {
     let dot: Dot
     let millis: UInt64
     let isImport: Bool
@@ -74,7 +74,7 @@ extension HistoryRow {
     /// Bytes of a past suppression's value before the time of its removal.
     private static let suppressionBytes: Int = 25
 
-    fileprivate var past: PastFields? {
+    var past: PastFields? {
         guard kind == .pastSuppression else { return nil }
         do throws(DecodeError) {
             var key = ByteCursor(at: 1 + MarkKey.encodedBytes)
@@ -95,7 +95,7 @@ extension HistoryRow {
     }
 
     /// Every value begins with a time: hybrid, or in milliseconds with 0 for unknown.
-    fileprivate var time: UInt64 { value.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
+    var time: UInt64 { value.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
 
     /// When the row was written, at the earliest.
     fileprivate var writtenMillis: UInt64 {

@@ -67,6 +67,8 @@ enum MetaName: String {
     case feedCuts = "feed_cuts"
     /// State only: since when every change was seen here by itself.
     case historyFrom = "history_from"
+    /// State only: how far back `historyFrom` may return. Since format 7.
+    case historyFloor = "history_floor"
     /// State only: when the index of events began, if the directory is older than the index.
     case eventsFrom = "events_from"
     /// State only: rises whenever the index may have got an entry of an erased recipient.

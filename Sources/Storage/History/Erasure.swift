@@ -44,6 +44,7 @@ extension WriteTransaction {
         guard wasMissed || !passage.after.suppressions.isEmpty else { return false }
         try countErasure(tables)
         try deleteEvents(of: person, tables)
+        try deleteGaps(of: person, tables)
         try deleteRows(of: person, in: tables.evidence)
         try deleteRows(of: person, in: tables.history)
         return true

@@ -133,6 +133,7 @@ extension WriteTransaction {
     /// The rows under a mark's key and a dot that can be read.
     func rows<Row>(
         of key: [UInt8],
+        keyBytes: Int = Proof.keyBytes,
         in table: Table,
         _ row: (Unsealed) -> Row?
     ) throws(StorageError) -> [Row] {
@@ -141,7 +142,7 @@ extension WriteTransaction {
         var from: [UInt8] = key + [0]
         while let next = try firstKey(from: from, in: table), next.starts(with: key) {
             from = next + [0]
-            guard next.count == Proof.keyBytes,
+            guard next.count == keyBytes,
                 case .intact = try read(next, in: table, into: &buffer), let one = row(buffer)
             else { continue }
             rows.append(one)

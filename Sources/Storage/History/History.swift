@@ -15,7 +15,7 @@
 //
 // A pull brings the resulting record, not the changes that led to it. `history_from` in the table
 // `meta` says since when this node has every change. Repair copies the missing rows from peers and
-// moves that time back (HistoryWriting.swift).
+// moves that time back (HistoryWriting.swift, HistoryGapRows.swift).
 
 public import Suppression
 

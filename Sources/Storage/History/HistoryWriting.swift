@@ -11,6 +11,8 @@ public enum HistoryChange: Sendable {
     /// Chooses the rows to write, given a peer's rows of one group and this node's.
     public typealias Rule =
         @Sendable ([HistoryRow], HistoryGroup) -> (rows: [HistoryRow], counts: HistoryCounts)
+    /// Says whether a gap is closed, given this node's rows of its record and its writes.
+    public typealias GapRule = @Sendable (HistoryGap, HistoryGroup, HeldSet) -> Bool
 
     /// Merges a peer's rows, or only counts them; answered by `historyMerged`.
     case merge(ticket: UInt64, [HistoryRow], isDry: Bool, Rule)
@@ -18,6 +20,8 @@ public enum HistoryChange: Sendable {
     case deleteDamaged(HistoryRange)
     /// Moves `history_from` back, unless it has changed since repair read it.
     case extend(fromMillis: UInt64, toMillis: UInt64)
+    /// Moves `history_from` back over the gaps that are closed.
+    case closeGaps(GapRule)
     /// Verifies or mends the settings.
     case settings(SettingsChange)
 
@@ -33,6 +37,7 @@ public enum HistoryChange: Sendable {
                 return .historyMerged(ticket: ticket, merged.counts)
             case .deleteDamaged(let range): try state.deleteDamaged(in: range)
             case .extend(let from, let to): try state.extendHistory(from: from, to: to)
+            case .closeGaps(let rule): try state.closeGaps(by: rule)
             case .settings(let change): return .settingsStored(damagedCount: try change.run(state))
             }
         } catch {
@@ -93,6 +98,7 @@ extension StateFile {
         let transaction = try WriteTransaction(environment)
         guard try transaction.number(.historyFrom, in: tables.meta) == from else { return }
         try transaction.set(.historyFrom, to: to, in: tables.meta)
+        try transaction.keepFloor(from: from, to: to, tables)
         try transaction.commit()
     }
 }

@@ -4,6 +4,7 @@ import json
 import shutil
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import lmdb
 import pytest
@@ -105,6 +106,55 @@ def test_three_disks_replaced_in_turn(three, tmp_path):
         assert report(node, reader)["whole_since"] <= since, node.name
     assert acts <= trail()
     assert "findings: 0" in seal(three, tmp_path / "ledger")
+
+
+def test_repair_restores_whole_since_unless_rows_are_lost(fresh):
+    """After a rolling restart, no node has seen every write, but together they have every row."""
+    cluster = fresh("--repair-interval", "0", nodes=3, release=6)
+    first, second, third = cluster.nodes
+    reader = address()
+
+    def whole_since():
+        return [report(node, reader)["whole_since"] for node in cluster.nodes]
+
+    def restart_and_miss_writes(node, writer):
+        stop(node)
+        lift(Api(writer), reader)
+        start(cluster, node)
+
+    def audit():
+        return quell("audit", "--sent", "-", "--stream", "marketing", "--strict", "--cluster",
+                     cluster.file, stdin=f"address,sent\n{address()},{sent}\n").returncode
+
+    restart_and_miss_writes(third, first)
+    assert b"history_floor" not in (third.data / "state.mdb").read_bytes(), "it needs format 7"
+    stop(first, second)
+    start(cluster, first, second)
+    cluster.finalize()
+    assert repair_at(cluster, third)[0] == 0
+    eventually(lambda: whole_since()[2] <= max(whole_since()[:2]), "a peer's time")
+    before, sent = whole_since(), int(time.time() * 1_000)
+    for node, writer in (first, second), (second, third), (third, first):
+        restart_and_miss_writes(node, writer)
+    assert min(whole_since()) > max(before) and audit() == 2
+    assert repair(cluster)[0] == 0
+    eventually(lambda: max(whole_since()) <= max(before), "the earlier time on every node")
+    assert audit() == 0
+
+    # One node stores two opt-outs. The others get only the resulting record before its disk fails.
+    lost = address()
+    body = {"address": lost, "stream": "marketing", "topic": "news"}
+    stop(second, third)
+    with ThreadPoolExecutor(2) as pool:
+        sending = [pool.submit(Api(first).send, "POST", "/v1/suppressions", body) for _ in range(2)]
+    assert [one.result().status for one in sending] == [503, 503]
+    stop(first)
+    start(cluster, first, second, third)
+    assert [len(history(Api(node), lost)) for node in cluster.nodes] == [2, 1, 1]
+    replace_disk(cluster, first)
+    for node in cluster.nodes:
+        assert repair_at(cluster, node)[0] == 0
+    assert min(whole_since()) > max(before) and audit() == 2
 
 
 def test_an_offline_node_gets_what_it_missed(three, tmp_path):
