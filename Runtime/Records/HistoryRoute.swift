@@ -134,7 +134,8 @@ package struct HistoryRoute {
         if one.key.reason == .erasure, let act = try worker.view.recipientAct(of: one.dot) {
             return act.actor
         }
-        return one.suppression?.evidence ?? 0
+        guard let write = one.suppression, write.clickedMillis == nil else { return 0 }
+        return write.evidence
     }
 
     private func happenings(
@@ -210,6 +211,10 @@ package struct HistoryRoute {
             let at: Int? = own.last { all[$0].millis <= feedback.time.wallMillis } ?? own.first
             if let at { all[at].feedback = feedback }
         }
+        // Only now, because feedback is dated by its arrival too.
+        for at in all.indices {
+            if let clicked = all[at].suppression?.clickedMillis { all[at].millis = clicked }
+        }
         return (all, fromMillis)
     }
 }
@@ -262,7 +267,8 @@ extension JSONWriter {
             let isAtImport: Bool =
                 suppression.keepsWriteTime && suppression.writtenMillis == one.millis
             field("source", (isAtImport ? suppression.source : suppression.shownSource).name)
-            if suppression.keepsWriteTime, suppression.writtenMillis != one.millis {
+            let hasTwoTimes: Bool = suppression.keepsWriteTime || suppression.clickedMillis != nil
+            if hasTwoTimes, suppression.writtenMillis != one.millis {
                 key("written")
                 time(millis: suppression.writtenMillis)
             }

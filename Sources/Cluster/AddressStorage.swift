@@ -25,6 +25,11 @@ public struct AddressStorage: Equatable, Sendable {
         return next
     }
 
+    /// Whether an address from a cache node is void; `requestedMillis` is 0 unless it is replayed.
+    public func voids(requestedMillis: UInt64) -> Bool {
+        cutoffMillis > 0 && (!isOn || requestedMillis > 0 && requestedMillis < cutoffMillis)
+    }
+
     /// Nodes delete the addresses that were written before this time.
     ///
     /// While the option is off, that includes those from a node that learned of it late.

@@ -35,7 +35,8 @@ public struct SuppressingDot: Equatable, Sendable {
     /// Before format 5, `time` is the date that an import displays.
     public let keepsWriteTime: Bool
     /// Whose key it came with, by the leading 64 bits of its hash; 0 for nobody's. Of a bounce that
-    /// a mail or a function reported, a keyed digest of its domain. Of an import, its ID.
+    /// a mail or a function reported, a keyed digest of its domain. Of an import, its ID. Of a
+    /// replayed click, its time (ClickTime.swift).
     public let evidence: UInt64
     /// Seconds since 1970 after which this dot alone no longer suppresses; 0 for never.
     ///

@@ -14,15 +14,41 @@ extension NodeLoop {
     func requested(_ write: HandedWrite, isAgain: Bool, number: UInt64) {
         if let refusal = admission.refusal(of: write) { return answer(.guest(number), refusal) }
         submit(
-            withUndoneImports(merged(write.drafts)),
+            withUndoneImports(merged(withoutVoidAddresses(write))),
             policy: .strict,
             stamp: write.stamp,
             isResent: isAgain,
             offersUndo: write.offersUndo,
-            actor: write.actor,
+            actor: evidence(of: write),
             label: write.label,
             starts: starts(of: write)
         ) { .guest(number, undoable: $0) }
+    }
+
+    /// The author of a write, or the time of the click if it comes from a cache node's outbox.
+    private func evidence(of write: HandedWrite) -> UInt64 {
+        guard write.actor == 0, write.requestedMillis > 0, write.mayBeKept,
+            write.requestedMillis < now().wallMillis, catalog.has(.clickTimes)
+        else { return write.actor }
+        return SuppressingDot.evidence(clickedMillis: write.requestedMillis)
+    }
+
+    /// The drafts of a write, without the addresses that `quell addresses off` has made void.
+    ///
+    /// Their entries stay as blanks, because the cache node expects a write ID for each draft.
+    private func withoutVoidAddresses(_ write: HandedWrite) -> [Draft] {
+        let millis: UInt64 = write.requestedMillis
+        return write.drafts.map { (draft: Draft) -> Draft in
+            guard case .refs(let refs) = draft else { return draft }
+            let entries: [RefList.Entry] = refs.entries.map { (entry: RefList.Entry) in
+                guard entry.key.reason == .storedAddress,
+                    let storage = catalog.tenant(entry.key.person.tenant)?.settings.addresses,
+                    storage.voids(requestedMillis: millis)
+                else { return entry }
+                return RefList.Entry(key: entry.key, sealed: RefList.Entry.blank)
+            }
+            return .refs(RefList(entries, isAmendment: refs.isAmendment))
+        }
     }
 
     /// Dates an opt-out from a cache node's outbox by its click, unless a consent came later.

@@ -40,8 +40,10 @@ public struct HistoryLine: Sendable {
     public let tag: String?
     /// The company that hosts the mailbox, as it was stored with the opt-out.
     public let provider: String?
-    /// When an import wrote the suppression, if that is not its date.
+    /// When an import or a replayed click wrote the suppression, if that is not its date.
     public let written: String?
+    /// Whether an import wrote the suppression.
+    let isImported: Bool
     /// The domain, if this is a change of a domain rule.
     public let domain: String?
     /// The topics that this suppression no longer stops, and since when if that is known.
@@ -82,6 +84,7 @@ public struct HistoryLine: Sendable {
         tag = json["tag"]?.string
         provider = json["provider"]?.string
         written = json["written"]?.string
+        isImported = json["import"] != nil || source == "import"
         members = json.members ?? []
         domain = json["domain"]?.string
         exceptions = (json["exceptions"]?.array ?? []).map { one in

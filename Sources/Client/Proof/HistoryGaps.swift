@@ -41,13 +41,35 @@ extension PersonHistory {
         return later.map(\.writtenMillis).min() ?? 0 > millis
     }
 
+    /// When a consent came between a click and its replay, if one did.
+    ///
+    /// Mail was allowed from then until the replay was written.
+    func interruption(of one: HistoryLine) -> UInt64? {
+        guard one.written != nil, !one.isImported else { return nil }
+        let written: UInt64 = one.writtenMillis
+        let consents: [HistoryLine] = lines.filter { (line: HistoryLine) -> Bool in
+            guard line.isConsent, line.millis >= one.millis, line.millis <= written else {
+                return false
+            }
+            return [(line.stream, one.stream), (line.topic, one.topic)].allSatisfy {
+                $0 == $1 || $0 == "*" || $1 == "*"
+            }
+        }
+        return consents.map(\.millis).min()
+    }
+
+    /// From when Quell denied mail because of a suppression.
+    private func deniedFrom(_ one: HistoryLine) -> UInt64 {
+        one.isImported ? one.millis : one.writtenMillis
+    }
+
     private func gap(after one: HistoryLine) -> String {
         guard let end = one.freeMillis else { return "may have been allowed, from an unknown time" }
         let from: String = Timestamp.text(millis: end)
         // What had not ended by then, as far as is known.
         let others: [HistoryLine] = lines.filter { !$0.isConsent && $0.freeMillis ?? .max > end }
         let whole: [HistoryLine] = others.filter { $0.covers(one) }
-        let then: [HistoryLine] = whole.filter { $0.millis <= end }
+        let then: [HistoryLine] = whole.filter { deniedFrom($0) <= end }
         // A list's date says nothing of when it came.
         if then.contains(where: { $0.source != "import" && ($0.stands || $0.endMillis != nil) }) {
             return "stayed denied at \(from), by another mark"
@@ -55,17 +77,18 @@ extension PersonHistory {
         guard then.isEmpty, !isTruncated, end >= expiredBefore.flatMap(Timestamp.parse) ?? 0 else {
             return "may have been allowed from \(from); when another mark came or went is not kept"
         }
-        let next: HistoryLine? = whole.first
-        let isPartly: Bool = others.contains { $0.millis < next?.millis ?? .max && $0.meets(one) }
+        let next: HistoryLine? = whole.min { deniedFrom($0) < deniedFrom($1) }
+        let until: UInt64 = next.map { deniedFrom($0) } ?? .max
+        let isPartly: Bool = others.contains { deniedFrom($0) < until && $0.meets(one) }
         let but: String = isPartly ? ", but for what other marks stop" : ""
         guard let next else { return "allowed again since \(from)\(but)" }
         let later: String = next.source == "import" ? " or until its list came" : ""
-        return "allowed again from \(from) to \(Timestamp.text(millis: next.millis))\(later)\(but)"
+        return "allowed again from \(from) to \(Timestamp.text(millis: until))\(later)\(but)"
     }
 }
 
 extension HistoryLine {
-    fileprivate var writtenMillis: UInt64 { written.flatMap(Timestamp.parse) ?? millis }
+    var writtenMillis: UInt64 { written.flatMap(Timestamp.parse) ?? millis }
 
     /// When a suppression ends, or was lifted before that; nil for never, and where no node knows.
     var endMillis: UInt64? {

@@ -102,7 +102,10 @@ extension PersonReport {
                 text += line.evidence.map(ReportWords.evidence) ?? ""
             } else {
                 text = entry + ReportWords.source(line.source) + "."
-                if let time = line.written { text += " Imported on \(ReportWords.time(time))." }
+                if let time = line.written {
+                    let verb: String = line.isImported ? "Imported" : "Stored"
+                    text += " \(verb) on \(ReportWords.time(time))."
+                }
                 if let tag = line.tag { text += " Campaign: \(tag)." }
                 if let provider = line.provider { text += " Mailbox provider: \(provider)." }
                 if let lifted = line.lifted { text += " Removed on \(ReportWords.time(lifted))." }

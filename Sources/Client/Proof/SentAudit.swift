@@ -298,15 +298,18 @@ public struct SentAudit {
             let undated: Set<[String?]> = mayLackTimes ? overridden[nth] ?? [] : []
             for line in history.lines where !line.isConsent {
                 if undated.contains([line.stream, line.topic, line.reason]) { continue }
-                let start = line.millis + rules.graceMillis
+                let consent: UInt64 = history.interruption(of: line) ?? .max
+                let since: UInt64 = earliest < consent ? line.millis : line.writtenMillis
+                let start = since + rules.graceMillis
                 guard start < latest,
                     line.stops(mail, atMillis: max(start, earliest), surely: false)
                 else { continue }
                 let isPresent: Bool = !line.stands && history.outlasts(line, millis: latest)
-                if start < earliest,
+                if start < earliest, latest < consent || earliest >= consent,
                     line.stops(mail, atMillis: latest, surely: true, isPresent: isPresent)
                 {
-                    note(nth, line.reason, line.at ?? "an unknown time", millis: line.millis)
+                    let time: String? = earliest < consent ? line.at : line.written
+                    note(nth, line.reason, time ?? "an unknown time", millis: since)
                 } else if line.hasUndatedEnd {
                     doubts[nth] = "nobody knows when an opt-out was lifted"
                 } else {

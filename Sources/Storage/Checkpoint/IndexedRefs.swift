@@ -4,11 +4,11 @@
 // order to erase it. It lies in `evidence` alone, and is put back into the write when a peer pulls
 // that. The peer may get a later reference under an earlier write; it gets the later write too.
 
-internal import Suppression
+package import Suppression
 
 extension RefList.Entry {
     /// What stands in the place of a reference; no sealed one is so short.
-    fileprivate static let blank: [UInt8] = [0]
+    package static let blank: [UInt8] = [0]
 
     /// The donor had none any more.
     var isBlank: Bool { sealed == RefList.Entry.blank }

@@ -1,15 +1,17 @@
 """A cache node that is cut off keeps recipients' opt-outs (Docs/operating/edge-sites.md)."""
 
 import datetime
+import json
 import resource
 import shutil
 import time
 
 import pytest
 
-from api import Api, one_click
+from api import Api, Page, one_click, submit, visit
 from cluster import Cluster, address, call, eventually, outlast, quell
 from joining import joiner
+from personal_data import history, report
 from relay import Wire
 
 PERSISTENT = {"QUELL_CACHE_DISK": "persistent"}
@@ -85,6 +87,61 @@ def test_a_click_survives_a_crash_and_keeps_its_time(home, site):
     eventually(lambda: not list(node.data.glob("outbox*")), "the empty file is deleted")
 
 
+def test_a_replayed_click_keeps_its_time_in_the_evidence(home, site):
+    """A balancer repeats the click at the voter, where the recipient undoes it."""
+    node, wire = site()
+    voter, reader, resubscribed = Api(home.node), address(), address()
+    token = voter.token(reader)
+    cut(node, wire)
+    assert {one_click(node, one).status for one in (token, voter.token(resubscribed))} == {503}
+    done = submit(home.node, Page(visit(home.node, "GET", token).text).form(), f"/u/{token}")
+    assert submit(home.node, Page(done.text).form("undo"), f"/u/{token}").status == 200
+    heal(node, wire)
+    assert voter.decision(reader) == "deny", "no comparison of clocks discards an opt-out"
+    assert voter.consent(resubscribed, voter.ids(resubscribed)).status == 200
+    home.settle()
+
+    replay, repeat, undo = events = history(voter, reader)
+    assert [(one["event"], one.get("stands")) for one in events] == [
+        ("suppressed", True), ("suppressed", False), ("lifted", None)]
+    assert replay["at"] < repeat["at"] < undo["at"] < replay["written"] and "key" not in replay
+    assert report(home.node, reader)["history"] == events
+    text = quell("report", reader, "--cluster", home.file).stdout
+    assert f"allowed again from {undo['at']} to {replay['written']}" in text
+
+    # After the click, between the undo and the replay, after the replay; and a removed click.
+    past = history(voter, resubscribed)[0]
+    rows = [(reader, replay["at"]), (reader, undo["at"]), (reader, replay["written"]),
+            (resubscribed, past["at"])]
+    log = "address,sent\n" + "".join(f"{who},{round(millis(at)) + 2}\n" for who, at in rows)
+    found = quell("audit", "--sent", "-", "--stream", "marketing", "--topic", "news", "--json",
+                  "--grace", "0s", "--cluster", home.file, stdin=log).stdout.splitlines()[:-1]
+    assert [(one["line"], one["since"]) for one in map(json.loads, found)] == [
+        (2, replay["at"]), (4, replay["written"]), (5, past["at"])]
+    assert past["at"] < undo["at"] < past["written"]
+
+
+def test_a_replay_stores_no_address_after_addresses_off(fresh, site):
+    """Switching the option on again does not bring it back; a later click is stored."""
+    cluster = fresh()
+
+    def switch(word):
+        assert quell("addresses", word, "--cluster", cluster.file).returncode == 0
+
+    switch("on")
+    node, wire = site(cluster=cluster)
+    voter, readers = Api(cluster.node), [address(), address()]
+    tokens = [voter.token(reader) for reader in readers]
+    cut(node, wire)
+    assert one_click(node, tokens[0]).status == 503
+    switch("off")
+    switch("on")
+    assert one_click(node, tokens[1]).status == 503
+    heal(node, wire)
+    assert [voter.decision(reader) for reader in readers] == ["deny", "deny"]
+    assert [report(cluster.node, one).get("address_stored") for one in readers] == [None, True]
+
+
 def test_a_persistent_disk_acknowledges_until_it_fails(home, site):
     """Without a commit the response is 503, and the click is resent from memory."""
     node, wire = site(PERSISTENT)
@@ -115,6 +172,18 @@ def test_before_finalizing_the_outbox_is_in_memory(fresh, site):
     assert not list(node.data.glob("outbox*"))
     heal(node, wire)
     assert voter.decision(reader) == "deny"
+
+
+def test_before_format_7_the_history_shows_the_arrival(fresh, site):
+    """The entry is replayed all the same, and the click is its `since`."""
+    earlier = fresh(release=6)
+    node, wire = site(cluster=earlier)
+    voter, reader = Api(earlier.node), address()
+    cut(node, wire)
+    assert one_click(node, voter.token(reader)).status == 503
+    heal(node, wire)
+    [event] = history(voter, reader)
+    assert "written" not in event and voter.check(reader)["since"] < event["at"]
 
 
 @pytest.mark.parametrize("fault", ["another cluster's", "damaged"])
