@@ -13,6 +13,11 @@ public enum ClientError: Error, Equatable, CustomStringConvertible {
     /// What came is no answer of Quell: wrong port, wrong server, or a proxy's page.
     case malformedAnswer(String)
 
+    /// A 404 without Quell's problem document: a proxy has no route, and the request may be right.
+    package var isProxyNotFound: Bool {
+        if case .refused(404, _, let detail) = self { detail.isEmpty } else { false }
+    }
+
     /// One line; holds no key, token or address of a person.
     public var description: String {
         switch self {

@@ -346,7 +346,8 @@ extension ClientError {
     var isPassing: Bool {
         switch self {
         case .unreachable, .malformedAnswer: true
-        case .refused(let status, _, _): status >= 500 || status == 408 || status == 429
+        case .refused(let status, _, _):
+            status >= 500 || status == 408 || status == 429 || isProxyNotFound
         case .invalidAddress, .notPermitted: false
         }
     }

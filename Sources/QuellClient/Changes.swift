@@ -185,7 +185,8 @@ extension ClientError {
     fileprivate var isOfQuestion: Bool {
         switch self {
         case .invalidAddress, .notPermitted: true
-        case .refused(let status, _, _): (400..<429).contains(status) && status != 408
+        case .refused(let status, _, _):
+            (400..<429).contains(status) && status != 408 && !isProxyNotFound
         case .unreachable, .malformedAnswer: false
         }
     }

@@ -112,9 +112,8 @@ final class Race<Value: Sendable>: Sendable {
                 order.failed(next.address)
                 causes.append("\(error)")
                 if case .notPermitted = error { keyStatus = 403 }
-                // A proxy's 404 has no `detail`, and says nothing about the request.
-                if case .refused(let status, _, let detail) = error, (400..<429).contains(status),
-                    status != 404 || !detail.isEmpty
+                if case .refused(let status, _, _) = error, (400..<429).contains(status),
+                    !error.isProxyNotFound
                 {
                     // The question is wrong; every node would say so.
                     return .failed(causes, status: status == 408 ? nil : status)

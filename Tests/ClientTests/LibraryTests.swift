@@ -31,6 +31,18 @@ private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":
         #expect(node.requests.count < 100_000)
     }
 
+    @Test("the feed goes on after a proxy's 404, and ends at Quell's own")
+    func notFound() throws {
+        func page(_ body: String) -> Line {
+            .last("HTTP/1.1 404 Not Found\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)")
+        }
+        let node = try Conversations([[page("<html>")], [page(#"{"detail":"No stream."}"#)]])
+        defer { node.end() }
+        let changes: Changes = try quell(node).changes()
+        #expect(changes.next() == nil)
+        #expect(changes.fault?.contains("No stream.") == true)
+    }
+
     @Test("many checks at once wait for the node, and not for each other")
     func many() async throws {
         let count = 40

@@ -5,6 +5,7 @@ therefore gone or frozen, and the reader continues on the next one after the las
 """
 
 import asyncio
+import contextlib
 import http.client
 import io
 import json
@@ -82,10 +83,21 @@ class Response:
         status, headers = int(line[2]), http.client.parse_headers(io.BytesIO(head[line.end():]))
         self._is_chunked = headers.get("Transfer-Encoding", "").lower() == "chunked"
         if status in WRONG:
-            length = min(int(headers.get("Content-Length", 0)), HEAD_BYTES)
-            raise QuellError(Failure.of_reply(status, await self._reader.readexactly(length)))
+            length = min(int(headers.get("Content-Length", HEAD_BYTES)), HEAD_BYTES)
+            failure = Failure.of_reply(status, await self._read_error(length))
+            # A proxy's own 404 page says nothing about the request.
+            if status != 404 or failure.is_refusal:
+                raise QuellError(failure)
         if status != 200:
             raise Unusable(f"status {status}")
+
+    async def _read_error(self, length: int) -> bytes:
+        """The body of an error response, which a proxy may have split into chunks."""
+        body = b""
+        with contextlib.suppress(EOFError):
+            while len(body) < length:
+                body += await self.read()
+        return body
 
     async def read(self) -> bytes:
         """The next bytes of the body. Raises `EOFError` at its end."""

@@ -3,11 +3,15 @@
 import contextlib
 import sqlite3
 import sys
+from pathlib import Path
 
 import pytest
 
-from cluster import DEADLINE, ROOT, Cluster, address, background, eventually
+from api import Api
+from cluster import BINARY, DEADLINE, ROOT, Cluster, address, background, eventually
+from forwarders import SECRET, Receiver
 from guide import example
+from pretender import Pretender, reply
 from quell_client import Client, QuellError
 
 NEWS = {"stream": "marketing", "topic": "news"}
@@ -55,3 +59,30 @@ def test_the_follower_of_the_guide(tmp_path):
             eventually(knows(people), "what came while its node was down")
         with pytest.raises(QuellError, match="404"):
             next(quell.changes(stream="nowhere"))
+
+
+def test_readers_move_on_after_a_proxys_404(cluster: Cluster, tmp_path: Path) -> None:
+    """The Python client and `quell forward`, with a proxy that has no route as the first node."""
+    Api(cluster.node).suppress(address())
+    (tmp_path / "secret").write_text(SECRET)
+    with Pretender(lambda _: reply(b"<html>", "404 Not Found")) as proxy, Receiver() as receiver:
+        urls = [proxy.url, f"http://{cluster.node.http}"]
+        with Client(urls, cluster.api_key) as quell:
+            assert next(quell.changes()).suppressed
+        assert len(proxy.asked) == 1
+        with background(
+            [BINARY, "forward", "--to", f"{receiver.url}/hook", "--secret", f"@{tmp_path}/secret",
+             "--state", tmp_path / "place"],
+            env={"QUELL_URL": ",".join(urls), "QUELL_API_KEY": cluster.api_key},
+        ) as forwarder:
+            eventually(lambda: receiver.marks or forwarder.poll() is not None, "a delivery")
+        assert receiver.marks and len(proxy.asked) > 1
+
+
+def test_quells_404_in_chunks_is_a_refusal() -> None:
+    """A proxy may pass the problem document on without its length."""
+    head = b"HTTP/1.1 404 Not Found\r\nTransfer-Encoding: chunked\r\n\r\n"
+    body = b'a\r\n{"detail":\r\nc\r\n"no stream"}\r\n0\r\n\r\n'
+    with (Pretender(lambda _: head + body) as proxy, Client([proxy.url], "qk_test") as quell,
+          pytest.raises(QuellError, match="no stream")):
+        next(quell.changes())
