@@ -66,7 +66,7 @@ import Testing
                 var walk = PageWalk(state)
                 var count: Int = 0
                 walk.take = { _, row in keys.append(row.key) }
-                walk.stops = {
+                walk.stops = { _ in
                     count += 1
                     return count > leavesCount
                 }
@@ -79,6 +79,37 @@ import Testing
         let all: [[UInt8]] = keys(leavesCount: .max)
         #expect(all.count > 1_000)
         for count in [1, 3] { #expect(keys(leavesCount: count) == all) }
+    }
+
+    @Test("a prefetch finds the leaf of each key and the leaves after it, up to a damaged page")
+    func leavesToPrefetch() throws {
+        let scratch = try Scratch()
+        let rows = try RowCopy(path: scratch.file("long.mdb"), tables: ["long"])
+        let keys: [[UInt8]] = (0..<600).map { (n: Int) -> [UInt8] in
+            [UInt8(n / 256), UInt8(n % 256)] + [UInt8](repeating: 0, count: 500)
+        }
+        for key in keys { rows.add(PageRow(key: key, value: keys[0]), to: "long") }
+        try rows.flush()
+        let pages: PageFile = try file("long.mdb", scratch)
+        let root: TreeRoot = try #require(PageWalk(pages).tables["long"])
+        func leaves(from key: [UInt8], count: Int) -> [Int] {
+            var search: TreeSearch? = TreeSearch(pages, root)
+            return search?.leaves(from: key, count: count) ?? []
+        }
+        func stored(in number: Int) -> [[UInt8]] {
+            guard let leaf = TreePage(pages.read(number)) else { return [] }
+            return leaf.entries.map { Array(leaf.bytes[$0.key]) }
+        }
+        let all: [Int] = leaves(from: [], count: .max)
+        #expect(all.flatMap(stored) == keys)
+        for (at, leaf) in all.enumerated() {
+            let expected: [Int] = Array(all[at...].prefix(3))
+            for key in stored(in: leaf) { #expect(leaves(from: key, count: 3) == expected) }
+        }
+        let top: TreePage = try #require(TreePage(pages.read(root.page)))
+        try zero(top.entries[1].number, of: pages, scratch)
+        let rest: [Int] = leaves(from: [], count: .max)
+        #expect(!rest.isEmpty && all.starts(with: rest) && (rest != all || root.depth == 2))
     }
 
     @Test("damaged function state is refused before LMDB reads it")

@@ -143,7 +143,7 @@ import Testing
         #expect(wrong == [])
     }
 
-    @Test("the file is read without its neighbours while a start loads, and no longer")
+    @Test("the kernel's read-ahead stays off after a start, until it is turned on")
     func readingAhead() throws {
         let scratch = try Scratch()
         let state = try Opening.begin(scratch.path, lazyOptions).state
@@ -155,9 +155,9 @@ import Testing
                 .drop { !$0.hasSuffix(scratch.file("state.mdb")) }
                 .first { $0.hasPrefix("VmFlags:") }?.contains(" rr")
         }
-        try Snapshot(state.environment).readAhead(false, state.tables.prints)
-        #expect(try isRandom() == true)
         _ = try start(&checkpoint)
+        #expect(try isRandom() == true)
+        try Snapshot(state.environment).enableReadAhead()
         #expect(try isRandom() == false)
     }
 

@@ -185,6 +185,12 @@ package struct View: ~Copyable {
         isDamaged: Bool = false
     ) throws(StorageError) -> Page {
         try renew()
+        try reader.prefetch(
+            request.wanted,
+            after: request.after,
+            count: request.dotsCount,
+            bytes: request.bytes
+        )
         let held = try reader.heldSet()
         var assembly = PageAssembly(request, held: held, isDamaged: isDamaged)
         var lostBudget = Limits.lostPerPageCount

@@ -10,6 +10,7 @@
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -60,6 +61,12 @@ static inline int quell_note_snapshot(const char *line, void *found) {
 static inline int quell_has_snapshots(MDB_env *environment) {
     int found = 0;
     return mdb_reader_list(environment, quell_note_snapshot, &found) < 0 || found;
+}
+
+/* A number that rises when this process reads from a disk. Not every file system counts blocks. */
+static inline long quell_disk_reads(void) {
+    struct rusage usage;
+    return getrusage(RUSAGE_SELF, &usage) == 0 ? usage.ru_inblock + usage.ru_majflt : 0;
 }
 
 /* Gives madvise(2) for the whole map of a reader, if the table has a key. LMDB does not tell where

@@ -155,7 +155,7 @@ extension ReadTransaction {
 }
 
 extension MarkKey {
-    fileprivate var bytes: [UInt8] {
+    var bytes: [UInt8] {
         var bytes: [UInt8] = []
         encode(into: &bytes)
         return bytes

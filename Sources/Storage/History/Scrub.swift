@@ -62,6 +62,8 @@ extension Environment {
         guard descriptor >= 0 else { throw systemError("open", path: beside) }
         defer { close(descriptor) }
         do throws(StorageError) {
+            // LMDB makes this walk itself, without a prefetcher.
+            try Snapshot(self).enableReadAhead()
             let mapping = self.mapping
             let code = unsafe mdb_env_copyfd2(mapping.raw, descriptor, UInt32(MDB_CP_COMPACT))
             try check(code, "mdb_env_copyfd2")

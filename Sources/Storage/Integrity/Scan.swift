@@ -93,6 +93,8 @@ struct MarkScan {
         prints.removeAll(keepingCapacity: true)
         defer { filter?.insert(prints.span) }
         let cursor = try snapshot.cursor(table)
+        // After a reboot, a few large reads fill the page cache sooner than one for each leaf.
+        cursor.prefetcher.warmsFile = filter != nil
         let (start, faultsBefore) = (nextKey, faultsCount)
         var count = 0
         var found: Bool

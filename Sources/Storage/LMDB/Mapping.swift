@@ -6,9 +6,10 @@
 // after the last.
 //
 // Flags: NOSUBDIR (a file, not a directory), NOTLS (a read transaction belongs to its object, not
-// to a thread). Never NOSYNC, NOMETASYNC, MAPASYNC or WRITEMAP: the first three lose acknowledged
-// writes, the last lets a wild pointer write the file. Never NOMEMINIT: heap bytes would reach the
-// disk. See mdb_env_open, lmdb.h.
+// to a thread), NORDAHEAD (a lookup reads only its own pages; see Prefetcher.swift). Never NOSYNC,
+// NOMETASYNC, MAPASYNC or WRITEMAP: the first three lose acknowledged writes, the last lets a wild
+// pointer write the file. Never NOMEMINIT: heap bytes would reach the disk. See mdb_env_open,
+// lmdb.h.
 
 internal import CLMDB
 internal import Glibc
@@ -25,6 +26,9 @@ internal import Synchronization
 final class Mapping: Sendable {
     /// Rises before and after each commit, so it is odd while one waits for the disk.
     let commitSteps: Atomic<UInt64> = Atomic<UInt64>(0)
+
+    /// The same file, for prefetching.
+    let pages: PageFile?
 
     private let address: UInt
     private let owner: OwnerLock?
@@ -43,6 +47,7 @@ final class Mapping: Sendable {
         var env: OpaquePointer?
         try check(unsafe mdb_env_create(&env), "mdb_env_create")
         guard let raw = unsafe env else { throw .other(call: "mdb_env_create", code: 0) }
+        let file: PageFile?
         do throws(StorageError) {
             try check(unsafe mdb_env_set_mapsize(raw, mapBytes), "mdb_env_set_mapsize")
             try check(unsafe mdb_env_set_maxdbs(raw, 16), "mdb_env_set_maxdbs")
@@ -50,7 +55,7 @@ final class Mapping: Sendable {
                 unsafe mdb_env_set_maxreaders(raw, Limits.readersCount),
                 "mdb_env_set_maxreaders"
             )
-            let flags = UInt32(MDB_NOSUBDIR | MDB_NOTLS)
+            let flags = UInt32(MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD)
             let code = unsafe mdb_env_open(raw, path, flags, 0o600)
             switch code {
             case EACCES, EROFS, EPERM: throw StorageError.readOnly(path: path)
@@ -71,12 +76,14 @@ final class Mapping: Sendable {
             try unsafe Mapping.checkPageSize(raw, path)
             var dead: Int32 = 0
             try check(unsafe mdb_reader_check(raw, &dead), "mdb_reader_check")
+            file = try PageFile.open(path: path, name: path)
         } catch {
             unsafe mdb_env_close(raw)
             // A new file with only a part of its header would count as damaged from now on.
             if isNew, case .full = error { unsafe unlink(path) }
             throw error
         }
+        pages = file
         address = UInt(bitPattern: raw)
         self.owner = owner
     }

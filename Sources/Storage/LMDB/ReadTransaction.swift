@@ -26,6 +26,7 @@ public enum StoredMark: Equatable, Sendable {
     private let cursor: OpaquePointer
     private let environment: Environment
     private let mapping: Mapping
+    private let prefetcher: Prefetcher
     let tables: StateTables
     let digests: PartitionDigests
     private var isLive = false
@@ -43,6 +44,7 @@ public enum StoredMark: Equatable, Sendable {
     init(_ state: StateFile, digests: PartitionDigests = PartitionDigests()) throws(StorageError) {
         let begun = try state.environment.begin(writes: false)
         let raw = unsafe begun.raw
+        let prefetcher = Prefetcher(begun.mapping.pages, state.tables.marks)
         var opened: OpaquePointer?
         let opening = unsafe mdb_cursor_open(raw, state.tables.marks.dbi, &opened)
         guard opening == 0, let cursor = unsafe opened else {
@@ -55,6 +57,7 @@ public enum StoredMark: Equatable, Sendable {
         unsafe self.cursor = cursor
         environment = state.environment
         mapping = begun.mapping
+        self.prefetcher = prefetcher
         tables = state.tables
         self.digests = digests
     }
@@ -121,6 +124,13 @@ public enum StoredMark: Equatable, Sendable {
     func forEachSoleMark(of queries: [Query], _ body: (Int, MarkKey, Mark) -> Void) {
         precondition(isLive, "renew before reading")
         guard !queries.isEmpty else { return }
+        unsafe prefetcher.prefetch(cursor) {
+            queries.map { query -> [UInt8] in
+                var key: [UInt8] = []
+                query.person.encode(into: &key)
+                return key
+            }
+        }
         var searches = unsafe [quell_search](repeating: quell_search(), count: queries.count)
         for at in queries.indices {
             unsafe searches[at].first = queries[at].person.tenant.raw
@@ -156,7 +166,7 @@ public enum StoredMark: Equatable, Sendable {
         var value = unsafe MDB_val()
         var code = unsafe start.withUnsafeBytes { bytes -> Int32 in
             unsafe key = MDB_val(bytes)
-            return unsafe mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE)
+            return unsafe prefetcher.move(cursor, &key, &value, MDB_SET_RANGE)
         }
         var count = 0
         while code == 0, count < limit {
@@ -177,7 +187,7 @@ public enum StoredMark: Equatable, Sendable {
                 count += 1
                 body(found, mark)
             }
-            code = unsafe mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
+            code = unsafe prefetcher.move(cursor, &key, &value, MDB_NEXT)
         }
         if code == MDB_NOTFOUND { return }
         try check(code, "mdb_cursor_get")
@@ -193,13 +203,13 @@ public enum StoredMark: Equatable, Sendable {
         var value = unsafe MDB_val()
         var code = unsafe start.withUnsafeBytes { bytes -> Int32 in
             unsafe key = MDB_val(bytes)
-            return unsafe mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE)
+            return unsafe prefetcher.move(cursor, &key, &value, MDB_SET_RANGE)
         }
         while code == 0 {
             let keyBytes = unsafe UnsafeBufferPointer<UInt8>(key)
             let valueBytes = unsafe UnsafeBufferPointer<UInt8>(value)
             guard body(unsafe keyBytes.span, unsafe valueBytes.span) else { return }
-            code = unsafe mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
+            code = unsafe prefetcher.move(cursor, &key, &value, MDB_NEXT)
         }
         if code == MDB_NOTFOUND { return }
         try check(code, "mdb_cursor_get")
@@ -252,6 +262,38 @@ public enum StoredMark: Equatable, Sendable {
         }
     }
 
+    /// Starts the disk reads for the next writes that a peer wants, and for their records.
+    ///
+    /// It stops at the first write that is not wanted, after `count` writes, or after `bytes`.
+    public func prefetch(
+        _ wanted: HeldSet,
+        after last: Dot?,
+        count: Int,
+        bytes: Int
+    ) throws(StorageError) {
+        precondition(isLive, "renew before reading")
+        guard DiskReads.areRecent else { return }
+        let writes: HeldSet = try heldSet().intersection(wanted)
+        guard let first = writes.first(after: last) else { return }
+        var next: Dot? = first
+        var (rowsLeft, bytesLeft): (Int, Int) = (count, bytes)
+        var keys: [[UInt8]] = []
+        var buffer = Unsealed()
+        func take(_ key: Span<UInt8>, _ value: Span<UInt8>) {
+            guard let dot = next.take(), key.equals(dot.key) else { return }
+            next = writes.first(after: dot)
+            (rowsLeft, bytesLeft) = (rowsLeft - 1, bytesLeft - value.count)
+            // A longer row is a whole change, which needs no record.
+            guard value.count <= 2 * MarkKey.encodedBytes else { return }
+            do { try buffer.open(key: key, value: value) } catch { return }
+            if case .mark(let record) = DotTarget(buffer) { keys.append(record.bytes) }
+        }
+        let index = try unsafe Cursor(raw, tables.index, of: mapping)
+        var isThere = try index.seek(first.key, take)
+        while isThere, next != nil, rowsLeft > 0, bytesLeft > 0 { isThere = try index.next(take) }
+        unsafe prefetcher.prefetch(cursor) { keys }
+    }
+
     /// How a person agreed to get mail again, as far as this node was told; damaged entries are
     /// left out.
     public func proofs(of person: Person) throws(StorageError) -> [Proof] {
@@ -261,7 +303,7 @@ public enum StoredMark: Equatable, Sendable {
         var found: [Proof] = []
         var buffer = Unsealed()
         var isTheirs = true
-        let walk = try unsafe Cursor(raw, tables.evidence)
+        let walk = try unsafe Cursor(raw, tables.evidence, of: mapping)
         let take = { (key: Span<UInt8>, value: Span<UInt8>) in
             isTheirs = person.starts(key)
             guard isTheirs, key.count == Proof.keyBytes else { return }
@@ -278,7 +320,7 @@ public enum StoredMark: Equatable, Sendable {
         precondition(isLive, "renew before reading")
         var held = HeldSet()
         var buffer = Unsealed()
-        let walk = try unsafe Cursor(raw, tables.held)
+        let walk = try unsafe Cursor(raw, tables.held, of: mapping)
         let take = { (key: Span<UInt8>, value: Span<UInt8>) in
             do { try buffer.open(key: key, value: value) } catch { return }
             guard let (origin, intervals) = decodedIntervals(buffer) else { return }
@@ -309,7 +351,7 @@ public enum StoredMark: Equatable, Sendable {
         func take(_ key: Span<UInt8>, _ value: Span<UInt8>) {
             if !key.equals(last) { goesOn = body(key, value) }
         }
-        let cursor = try unsafe Cursor(raw, tables[keyPath: table])
+        let cursor = try unsafe Cursor(raw, tables[keyPath: table], of: mapping)
         // LMDB has no empty keys to begin at.
         var isThere = try last.isEmpty ? cursor.first(take) : cursor.seek(last, take)
         while isThere, goesOn { isThere = try cursor.next(take) }

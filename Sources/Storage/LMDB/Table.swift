@@ -3,9 +3,18 @@
 
 /// A named database: its name and the handle that LMDB gave it, open as long as the environment.
 struct Table: Sendable {
+    /// LMDB's own table, which lists the named ones.
+    static let main: Table = Table(dbi: 1)
+
     let dbi: UInt32
+    var name: String = ""
     /// If set, only `put` and `delete` of a transaction may change the table.
     var sum: TableSum?
+
+    /// The same table, with its sum kept in a row of `meta`.
+    fileprivate func summed(in row: MetaName, of meta: Table) -> Table {
+        Table(dbi: dbi, name: name, sum: TableSum(name: row, meta: meta.dbi))
+    }
 }
 
 /// What lies in `state.mdb`.
@@ -56,10 +65,10 @@ struct StateTables: Sendable {
         requests = tables[6]
         requestsByTime = tables[7]
         evidence = tables[8]
-        feed = Table(dbi: tables[9].dbi, sum: TableSum(name: .feedSum, meta: tables[0].dbi))
+        feed = tables[9].summed(in: .feedSum, of: tables[0])
         history = tables[10]
         prints = tables[11]
-        counts = Table(dbi: tables[12].dbi, sum: TableSum(name: .countsSum, meta: tables[0].dbi))
+        counts = tables[12].summed(in: .countsSum, of: tables[0])
         events = tables[13]
     }
 }

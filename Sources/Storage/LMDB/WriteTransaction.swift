@@ -46,7 +46,7 @@ internal import Synchronization
     func table(_ name: String) throws(StorageError) -> Table {
         var dbi: MDB_dbi = 0
         try check(unsafe mdb_dbi_open(raw, name, UInt32(MDB_CREATE), &dbi), "mdb_dbi_open")
-        return Table(dbi: dbi)
+        return Table(dbi: dbi, name: name)
     }
 
     /// Stores a sealed record, replacing what lay under its key.
@@ -110,7 +110,7 @@ internal import Synchronization
 
     /// Begins a walk over a table.
     func cursor(_ table: Table) throws(StorageError) -> Cursor {
-        try unsafe Cursor(raw, table)
+        try unsafe Cursor(raw, table, of: mapping.takeUnretainedValue())
     }
 }
 
@@ -150,16 +150,18 @@ func lookUp(
 /// A position in one table, valid until its transaction ends.
 @safe struct Cursor: ~Copyable {
     let table: Table
+    let prefetcher: Prefetcher
     private let raw: OpaquePointer
 
     /// Opens in a transaction that must outlive the cursor.
-    init(_ transaction: OpaquePointer, _ table: Table) throws(StorageError) {
+    init(_ transaction: OpaquePointer, _ table: Table, of mapping: Mapping) throws(StorageError) {
         var opened: OpaquePointer?
         let code = unsafe mdb_cursor_open(transaction, table.dbi, &opened)
         try check(code, "mdb_cursor_open")
         guard let raw = unsafe opened else { throw .other(call: "mdb_cursor_open", code: 0) }
         unsafe self.raw = raw
         self.table = table
+        prefetcher = Prefetcher(mapping.pages, table)
     }
 
     deinit { unsafe mdb_cursor_close(raw) }
@@ -193,10 +195,13 @@ func lookUp(
         var value = unsafe MDB_val()
         let code = unsafe key.withUnsafeBytes { bytes -> Int32 in
             unsafe found = MDB_val(bytes)
-            return unsafe mdb_cursor_get(raw, &found, &value, MDB_SET_RANGE)
+            return unsafe prefetcher.move(raw, &found, &value, MDB_SET_RANGE)
         }
         return try unsafe deliver(code, found, value, body)
     }
+
+    /// Starts the disk reads for keys that will be read or written next.
+    func prefetch(keys: () -> [[UInt8]]) { unsafe prefetcher.prefetch(raw, keys: keys) }
 
     /// Whether the key exists; the cursor moves to it or next to it.
     func has(_ key: [UInt8]) throws(StorageError) -> Bool {
@@ -246,7 +251,7 @@ func lookUp(
     ) throws(StorageError) -> Bool {
         var key = unsafe MDB_val()
         var value = unsafe MDB_val()
-        let code = unsafe mdb_cursor_get(raw, &key, &value, operation)
+        let code = unsafe prefetcher.move(raw, &key, &value, operation)
         return try unsafe deliver(code, key, value, body)
     }
 

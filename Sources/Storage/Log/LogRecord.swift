@@ -143,18 +143,17 @@ struct LogPage {
     }
 
     /// Begins a walk over a table.
-    func cursor(_ table: Table) throws(StorageError) -> Cursor { try unsafe Cursor(raw, table) }
+    func cursor(_ table: Table) throws(StorageError) -> Cursor {
+        try unsafe Cursor(raw, table, of: mapping)
+    }
 
     /// Keys in a table.
     func count(_ table: Table) throws(StorageError) -> Int {
         try unsafe entryCount(table, of: raw)
     }
 
-    /// Whether a page that is read from the disk brings its neighbours along, for all readers of
-    /// the file; advice, and none without a key in the table.
-    func readAhead(_ isWanted: Bool, _ table: Table) {
-        unsafe quell_advise_map(raw, table.dbi, isWanted ? MADV_NORMAL : MADV_RANDOM)
-    }
+    /// Turns the kernel's read-ahead on for all readers of the file, until it is closed.
+    func enableReadAhead() { unsafe quell_advise_map(raw, Table.main.dbi, MADV_NORMAL) }
 }
 
 /// Keys in a table, as LMDB counts them.

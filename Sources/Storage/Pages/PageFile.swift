@@ -6,6 +6,7 @@
 
 internal import Glibc
 internal import Suppression
+internal import Synchronization
 
 extension [UInt8] {
     /// A little-endian number; one of 2^63 or more is negative.
@@ -140,13 +141,20 @@ final class PageFile: Sendable {
     let name: String
     let pageBytes: Int
     private let descriptor: Int32
+    /// The blocks that `newNeighbours` has returned.
+    private let warmedBlocks: Mutex<Set<Int>> = Mutex([])
 
     /// Returns nil if the file is missing or empty; LMDB then creates it.
     static func open(_ name: String, in directory: String) throws(StorageError) -> PageFile? {
-        let path: String = directory + "/" + name
+        try open(path: directory + "/" + name, name: name)
+    }
+
+    /// The same for a whole path; findings use `name`.
+    static func open(path: String, name: String) throws(StorageError) -> PageFile? {
         let descriptor: Int32 = unsafe Glibc.open(path, O_RDONLY | O_CLOEXEC)
         if descriptor < 0, errno == ENOENT { return nil }
         guard descriptor >= 0 else { throw systemError("open", path: path) }
+        _ = posix_fadvise(descriptor, 0, 0, POSIX_FADV_RANDOM)  // advice only
         let file = PageFile(name, descriptor)
         return file.byteCount > 0 ? file : nil
     }
@@ -181,6 +189,33 @@ final class PageFile: Sendable {
         guard number >= 0, number <= Limits.stateMapBytes / pageBytes else { return nil }
         return PageFile.read(descriptor, at: number * pageBytes, count: pageBytes)
     }
+
+    /// Starts reading pages into the page cache, and does not wait for them.
+    func prefetch(_ numbers: [Int]) {
+        let lastPage: Int = Limits.stateMapBytes / pageBytes
+        var rest: ArraySlice<Int> = numbers.filter { $0 >= 0 && $0 <= lastPage }.sorted()[...]
+        while let first = rest.popFirst() {
+            var last: Int = first
+            while let next = rest.first, next <= last + 1, next < first + blockPagesCount {
+                last = rest.removeFirst()
+            }
+            let bytes: Int = (last + 1 - first) * pageBytes
+            _ = posix_fadvise(descriptor, first * pageBytes, bytes, POSIX_FADV_WILLNEED)
+        }
+    }
+
+    /// All pages of the blocks that contain these pages.
+    ///
+    /// Each block is returned once, so a file that is larger than memory is not read many times.
+    func newNeighbours(of numbers: [Int]) -> [Int] {
+        let count: Int = blockPagesCount
+        let blocks: [Int] = warmedBlocks.withLock { warmed in
+            numbers.map { $0 / count }.filter { warmed.insert($0).inserted }
+        }
+        return blocks.flatMap { ($0 * count)..<(($0 + 1) * count) }
+    }
+
+    private var blockPagesCount: Int { max(1, Limits.prefetchBlockBytes / pageBytes) }
 
     /// Copies an entry of a leaf; nil if its overflow pages are damaged.
     func row(_ entry: TreePage.Entry, of page: TreePage) -> PageRow? {

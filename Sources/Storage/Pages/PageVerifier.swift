@@ -91,7 +91,8 @@ final class PageVerifier: Sendable {
                 position = walk.next
                 guard isOpen else { return nil }
                 if isAudit { continue }
-                let restMillis = Int32(clamping: walk.rowsCount * 1_000 / rowsPerSecond)
+                let rows: Int = max(walk.rowsCount, walk.pagesCount * Limits.rowsPerPageCount)
+                let restMillis = Int32(clamping: rows * 1_000 / rowsPerSecond)
                 if bell.wait(millis: restMillis) { return nil }
             } while position != nil
         }
@@ -112,11 +113,7 @@ final class PageVerifier: Sendable {
             guard try Snapshot(environment).commit == commit else { continue }
             if headers.first?.commit != commit { headers.reverse() }
             var walk = PageWalk(file, headers: headers.first?.commit == commit ? headers : [])
-            var pagesCount: Int = 0
-            walk.stops = {
-                pagesCount += 1
-                return pagesCount > limit || !self.isOpen
-            }
+            walk.stops = { pagesCount in pagesCount > limit || !self.isOpen }
             walk.run(from: position)
             _ = consume snapshot
             return walk

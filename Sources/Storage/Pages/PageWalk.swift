@@ -87,10 +87,12 @@ struct PageWalk {
     private(set) var findings: PageFindings
     private(set) var tables: [String: TreeRoot] = [:]
     private(set) var rowsCount: Int = 0
+    /// The pages that the walk has read, including those of large values.
+    private(set) var pagesCount: Int = 0
     /// Set when the walk was interrupted.
     private(set) var next: Position?
-    /// Called before each leaf; true interrupts the walk.
-    var stops: () -> Bool = { false }
+    /// Called before each leaf with `pagesCount`; true interrupts the walk.
+    var stops: (Int) -> Bool = { _ in false }
     /// Receives each intact row that the walk reaches, with the name of its table.
     var take: ((String, PageRow) -> Void)?
 
@@ -122,7 +124,7 @@ struct PageWalk {
             read(name, root, from: name == position?.table ? position?.path ?? [] : [])
         }
         guard let header, next == nil else { return }
-        stops = { false }
+        stops = { _ in false }
         read(PageWalk.freeList, header.freeList)
         // Either the list or some table is stale, and nothing shows which.
         if findings.damaged != [PageWalk.freeList], free.overlaps(used) {
@@ -133,7 +135,7 @@ struct PageWalk {
     /// Returns the intact rows of the table `meta`; the walk cannot be used afterwards.
     mutating func readMeta() -> [String: PageRow] {
         var rows: [String: PageRow] = [:]
-        stops = { false }
+        stops = { _ in false }
         take = { _, row in rows[String(decoding: row.key, as: UTF8.self)] = row }
         if let root = tables["meta"] { read("meta", root) }
         return rows
@@ -173,7 +175,7 @@ struct PageWalk {
         _ range: KeyRange,
         _ path: ArraySlice<Int>
     ) -> Bool {
-        if level == 1, stops() {
+        if level == 1, stops(pagesCount) {
             next = Position(table: table)
             return true
         }
@@ -181,6 +183,11 @@ struct PageWalk {
             let page = TreePage(file.read(number)), page.number == number, page.isComplete,
             page.isLeaf == (level == 1)
         else { return false }
+        pagesCount += 1
+        if DiskReads.areRecent {
+            file.prefetchValues(of: page)
+            if level == 2 { file.prefetch(page.entries.dropFirst(path.first ?? 0).map(\.number)) }
+        }
         if page.isLeaf { return visit(leaf: page, of: table, range) }
         var isIntact: Bool = true
         for at in page.entries.indices.dropFirst(path.first ?? 0) where next == nil {
@@ -211,6 +218,7 @@ struct PageWalk {
             }
             if isMarks, entry.flags == 0, take == nil { continue }
             guard let row = file.row(entry, of: leaf) else { return false }
+            pagesCount += row.pages.count
             for page in row.pages where !used.insert(page) { return false }
             if isTableList {
                 guard row.value.count == TreeRoot.byteCount else { return false }

@@ -31,11 +31,7 @@ extension StateFile {
         _ seal: PrintsSeal
     ) throws(StorageError) -> Bool {
         let cores = max(1, min(sysconf(Int32(_SC_NPROCESSORS_ONLN)), Limits.printsThreadsCount))
-        // The leaves of the table lie as scattered as its rows, and each would bring marks along.
-        try Snapshot(environment).readAhead(false, tables.prints)
-        let isWhole = try load(filter, seal, from: 0, of: cores)
-        try Snapshot(environment).readAhead(true, tables.prints)
-        return isWhole
+        return try load(filter, seal, from: 0, of: cores)
     }
 
     /// One share of the shelves on this thread, and those behind it on others.
