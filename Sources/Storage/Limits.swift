@@ -117,8 +117,9 @@ extension Limits {
     static let reopenNanos: UInt64 = 100_000_000
 
     /// Bytes of rows that a restore gathers for one transaction: their pages, about as many, are
-    /// what LMDB keeps in memory until it commits, and a commit flushes twice.
-    static let refillBytes = 32 << 20
+    /// what LMDB keeps in memory until it commits, and a commit flushes twice. A node that verifies
+    /// its backup needs four times this much.
+    static let refillBytes = 4 << 20
 
     /// Bytes of a line of the recipient filter: what the processor fetches at once.
     public static let filterLineBytes = 64
