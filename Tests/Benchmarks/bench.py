@@ -13,6 +13,7 @@ import json
 import os
 import platform
 import signal
+import subprocess
 import sys
 import time
 import traceback
@@ -27,7 +28,8 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x
 """In this order: the first four share one full node, `e` restarts it, the others make their own."""
 
 BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
-           "tenants", "years", "seal", "t", "z")
+           "tenants", "years", "seal", "etcd", "busy-wait", "uncached", "beyond-memory", "platform",
+           "t", "z")
 """Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y")
@@ -67,6 +69,8 @@ def arguments():
     parser.add_argument("--nights", type=int, default=30, help="imports of row years")
     parser.add_argument("--runs", type=int, default=3_650, help="node runs of row years")
     parser.add_argument("--seal-records", type=sizes, default="1000000,10000000", metavar="N,N")
+    parser.add_argument(
+        "--uncached-records", type=int, default=2_000_000, help="of rows uncached, beyond-memory")
     parser.add_argument("--json", type=Path, help="write all figures here")
     parser.add_argument("--binary", type=Path, help="default: .build/release/quell")
     parser.add_argument(
@@ -117,10 +121,13 @@ def measure(session, keys, counts, begin=lambda position: None):
     from addressed import address_rows
     from ageing import seal_rows, years_rows
     from audiences import arrow_rows, spark_rows
+    from busy_waiting import busy_wait_rows
     from cached import cache_rows
     from calling import call_rows
     from clustered import majority_rows
+    from customers import platform_rows
     from deployed import deployed_rows, version_rows
+    from etcd_writes import etcd_rows
     from fairness import fairness_rows
     from growing import join_rows, tenant_rows
     from handovers import handover_rows
@@ -139,6 +146,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from spreading import visible_rows
     from standing import counting_rows, latency_rows, memory_rows, start_rows, upkeep_rows
     from subscribed import subscription_rows
+    from uncached import beyond_memory_rows, uncached_rows
     from writing import click_rows, import_rows
     work = {"a": resp_rows, "b": http_rows, "c": click_rows, "d": import_rows,
             "e": start_rows, "f": memory_rows, "g": latency_rows,
@@ -151,8 +159,10 @@ def measure(session, keys, counts, begin=lambda position: None):
             "arrow": arrow_rows, "spark": spark_rows, "tables": table_rows,
             "paced": paced_rows, "topics": topic_rows,
             "cache-miss": miss_rows, "cache-start": cache_start_rows,
-            "join": join_rows, "tenants": tenant_rows,
+            "join": join_rows, "tenants": tenant_rows, "platform": platform_rows,
             "years": years_rows, "seal": seal_rows, "rules": rule_rows,
+            "etcd": etcd_rows, "busy-wait": busy_wait_rows,
+            "uncached": uncached_rows, "beyond-memory": beyond_memory_rows,
             "js": script_rows, "tls": tls_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
     for position, key in enumerate(key for key in ROWS + BY_NAME if key in keys):
@@ -183,6 +193,7 @@ def measure_all(called, ports_offset=0, begin=lambda position: None):
         counts = {"z": called.many, "join": called.join_records, "tenants": called.tenants}
         counts |= {"years": (called.people, called.nights, called.runs),
                    "seal": called.seal_records}
+        counts |= dict.fromkeys(("uncached", "beyond-memory"), called.uncached_records)
         return measure(session, called.rows, counts, begin)
     finally:
         signal.alarm(0)
@@ -204,10 +215,12 @@ def main():
     called = arguments()
     if called.binary:
         os.environ["QUELL_TEST_BINARY"] = str(called.binary.resolve())
-    from cluster import BINARY, quell
+    # The harness fixes its program when it is imported, so only a build's own process imports it.
     from rounds import ROUNDS_LEAST
-    for program in filter(None, (BINARY, called.beside)):
-        if "quick build" in quell("--version", program=Path(program).resolve()).stdout:
+    own = os.environ.get("QUELL_TEST_BINARY", HERE.parents[1] / ".build" / "release" / "quell")
+    for program in filter(None, (own, called.beside)):
+        if "quick build" in subprocess.check_output([Path(program).resolve(), "--version"],
+                                                    text=True):
             sys.exit(f"bench: {program} is a quick build; measure the program of `make build`")
     for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGALRM):
         signal.signal(number, stop)

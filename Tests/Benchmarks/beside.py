@@ -28,6 +28,7 @@ class Comparison:
     unit: str
     ours: list[float]
     theirs: list[float]
+    least_speed: float | None = None
 
     @property
     def speeds(self) -> list[float]:
@@ -46,15 +47,19 @@ class Comparison:
 
     def __str__(self) -> str:
         ours, theirs, speed = map(statistics.median, (self.ours, self.theirs, self.speeds))
+        goal = "" if self.least_speed is None else (
+            f"; goal >= {self.least_speed:.2g}: {'pass' if speed >= self.least_speed else 'MISS'}")
         return (
             f"{self.key}   {self.name}\n    {ours:>9,.4g} {self.unit:<4} {theirs:>9,.4g} "
             f"{self.unit:<4} {speed:.2f} ({min(self.speeds):.2f}..{max(self.speeds):.2f})  "
-            f"{self.verdict}")
+            f"{self.verdict}{goal}")
 
 
 def work(binary: Path, ports_offset: int, pipe: Connection, measure: Measure) -> None:
     """The process of one build. It says which row it is at, and waits for its turn."""
     os.environ["QUELL_TEST_BINARY"] = str(binary.resolve())
+    import cluster
+    assert binary.resolve() == cluster.BINARY, "the harness was imported for the other build"
     at = 0
 
     def wait(row: int | None = None) -> None:
@@ -70,7 +75,8 @@ def work(binary: Path, ports_offset: int, pipe: Connection, measure: Measure) ->
     except KeyboardInterrupt:
         return
     # Plain values: the other end has not imported the harness, which fixes the binary.
-    pipe.send(([(row.key, row.name, row.unit, row.samples) for row in rows], failures))
+    plain = [(row.key, row.name, row.unit, row.samples, row.least_speed) for row in rows]
+    pipe.send((plain, failures))
 
 
 def run_both(binaries: tuple[Path, Path], measure: Measure) -> list:
@@ -111,6 +117,6 @@ def compare(ours: list[tuple], theirs: list[tuple]) -> tuple[list[Comparison], l
             failures.append(f"{key}: the builds have not measured the same rounds")
             continue
         compared += [
-            Comparison(key, name.partition(" | ")[0], unit, samples, old[3])
-            for (_, name, unit, samples), old in zip(mine, other, strict=True)]
+            Comparison(key, name.partition(" | ")[0], unit, samples, old[3], goal)
+            for (_, name, unit, samples, goal), old in zip(mine, other, strict=True)]
     return compared, failures

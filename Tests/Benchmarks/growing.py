@@ -62,9 +62,9 @@ def loop_seconds(node: Node) -> float:
     return int(Path(f"/proc/{node.pid}/schedstat").read_text(encoding="ascii").split()[0]) / 1e9
 
 
-def join(donor: Node) -> tuple[Node, Figures]:
+def join(donor: Node, name: str = "n2") -> tuple[Node, Figures]:
     """Starts an empty node, and measures it until it is ready."""
-    node = joiner(donor.cluster, "n2", "z2", donor.entry["peer"], run=False)
+    node = joiner(donor.cluster, name, "z2", donor.entry["peer"], run=False)
     memory = []
 
     def is_ready() -> bool:

@@ -33,6 +33,8 @@ class Row:
     samples: list = dataclasses.field(default_factory=list)
     """Our figure of each round, for `--beside`; lower is better unless the unit is per second."""
     unit: str = ""
+    least_speed: float | None = None
+    """The goal for its speed beside the previous release."""
 
     @property
     def verdict(self):
