@@ -52,6 +52,10 @@ struct Checkpoint {
     private var passage: (before: Mark, after: Mark, asks: Bool?) = (Mark(), Mark(), nil)
     /// Marks came as sums since the watermark was last raised.
     private var hasLearned = false
+    /// The gaps that merged records have left in the history since the last commit.
+    private var gaps: [HistoryGap] = []
+    /// Whether the history may have lost rows since then that `gaps` does not name.
+    private var hasUnlistedGaps: Bool = false
     /// When the node opened a state that had no write yet; nil if it had some.
     private let emptyAtMillis: UInt64?
     /// Changes enter the feed: not while a directory that began empty is filled.
@@ -135,6 +139,7 @@ struct Checkpoint {
             try write(toggles, transaction)
             try writeHistoryFrom(transaction)
             try transaction.commit()
+            (gaps, hasUnlistedGaps) = ([], false)
             self.damage = damage
             tally.apply(&toggles)
         }
@@ -202,7 +207,7 @@ struct Checkpoint {
         try transaction.set(.watermark, to: through, in: tables.meta)
         if lost > 0 { try write(lost: lost, transaction, &damage) }
         try transaction.commit()
-        hasLearned = false
+        (hasLearned, gaps, hasUnlistedGaps) = (false, [], false)
         self.held = held
         self.damage = damage
         self.late = late
@@ -215,10 +220,17 @@ struct Checkpoint {
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
         let since = try transaction.number(.historyFrom, in: tables.meta)
-        guard hasLearned || since == nil else { return }
+        guard hasLearned || since == nil || !gaps.isEmpty || hasUnlistedGaps else { return }
+        let format: UInt64 = try transaction.number(.format, in: tables.meta) ?? 0
+        let listsGaps: Bool = format >= Format.historyGaps
+        let moves: Bool = hasLearned || listsGaps && !gaps.isEmpty
+        let now: UInt64 = wallMillis()
         // A new node also has every change from before its first checkpoint.
-        let from: UInt64 = min(hasLearned ? .max : emptyAtMillis ?? .max, wallMillis())
+        let from: UInt64 = moves ? now : since ?? min(emptyAtMillis ?? .max, now)
         try transaction.set(.historyFrom, to: from, in: tables.meta)
+        guard listsGaps, let since else { return }
+        let unlisted: UInt64 = hasUnlistedGaps ? now : 0
+        try transaction.keep(gaps, moving: (since, from), unlistedMillis: unlisted, tables)
     }
 
     private func write(
@@ -261,7 +273,13 @@ struct Checkpoint {
         var room = TransactionBudget(leaves: leaves)
         var counts = try CountBatch(transaction, tables)
         let cursor = try transaction.cursor(tables.marks)
+        var prefetchedEnd: Int = at
         while at < order.endIndex, !room.isUsedUp {
+            if at >= prefetchedEnd {
+                let next: ArraySlice<Place> = order[at...].prefix(Limits.prefetchPagesCount)
+                cursor.prefetch { next.map { $0.key.bytes } }
+                prefetchedEnd = next.endIndex
+            }
             let key = order[at].key
             var address: UInt?
             defer { room.take(at: address) }
@@ -275,6 +293,7 @@ struct Checkpoint {
             key.encode(into: &encoded)
             if try !merge(mark, under: encoded, at: cursor, transaction, &toggles) {
                 damage.marks += 1
+                hasUnlistedGaps = true
                 // Damaged as well? Then what arrives now is all that can still be kept.
                 var apart = MarkToggles()
                 let aside = try transaction.cursor(tables.aside)
@@ -316,6 +335,9 @@ struct Checkpoint {
             try keepPast(happened, exceptions: exceptions, transaction)
             try counts.add(happened, transaction)
             hasLearned = hasLearned || happened.hasLearned
+            // A joining node lacks too much to list it, and adopts a peer's time instead.
+            let left: [HistoryGap]? = isFed ? happened.gaps(held: held, nowMillis: wallMillis) : nil
+            if let left { gaps += left } else { hasUnlistedGaps = true }
         }
         raisedCounts += try counts.write(transaction)
         return order[at...]
