@@ -121,6 +121,10 @@ package struct Toolchain {
     package static let moduleBytes = 16_777_216
     private let bin: String
     private let kit: FunctionKitSources
+    /// Whether the kit has object files that are linked too, as in releases up to 0.5.0.
+    ///
+    /// They double the first build's time, and make a module a little larger or smaller.
+    private var linksKitObjects: Bool = false
 
     /// Finds swiftc in PATH and its neighbours beside it.
     package init() throws(Failure) {
@@ -193,7 +197,8 @@ package struct Toolchain {
         sources: String,
         stackBytes: Int,
         pages: Int,
-        windows: (request: Int, response: Int)
+        windows: (request: Int, response: Int),
+        limitBytes: Int
     ) throws(Failure) -> [UInt8] {
         let out = folder + "/.build"
         let kit = try builtKit(under: out)
@@ -203,6 +208,9 @@ package struct Toolchain {
         let object: [String] = ["-c", "-o", "\(out)/\(guest).o"]
         try compile(guest, object + inputs, kit: kit, into: out, from: folder)
         let shim = try builtShim(windows, kit: kit, into: out)
+        let kitObjects: [String] =
+            linksKitObjects ? ["\(kit)/FunctionKit.o", "\(kit)/Suppression.o"] : []
+        let objects: [String] = ["\(out)/\(guest).o"] + kitObjects + [shim] + unicodeTables
         let wasm = "\(out)/\(name).wasm"
         // Twice the same module, once without its names.
         for (names, path) in [(["--strip-all"], wasm), ([], "\(out)/\(name).names")] {
@@ -211,13 +219,25 @@ package struct Toolchain {
                     "--no-entry", "--gc-sections", "--stack-first", "-z",
                     "stack-size=\(stackBytes)", "--initial-memory=\(pages * 65_536)",
                     "--max-memory=\(pages * 65_536)", "--export-memory",
-                    "\(out)/\(guest).o", shim,
-                ] + unicodeTables + ["-o", path] + names
+                ] + objects + ["-o", path] + names
             do throws(Failure) {
                 try run("wasm-ld", words)
             } catch { throw Toolchain.explained(error, folder, pages) }
         }
-        return try Files.read(wasm, limitBytes: Toolchain.moduleBytes)
+        let module: [UInt8] = try Files.read(wasm, limitBytes: Toolchain.moduleBytes)
+        guard module.count > limitBytes, !linksKitObjects else { return module }
+        // A module that was within its limit in an earlier release must still be.
+        var earlier: Toolchain = self
+        earlier.linksKitObjects = true
+        return try earlier.build(
+            folder: folder,
+            name: name,
+            sources: sources,
+            stackBytes: stackBytes,
+            pages: pages,
+            windows: windows,
+            limitBytes: limitBytes
+        )
     }
 
     /// Makes a folder, and those above it.
@@ -263,11 +283,12 @@ package struct Toolchain {
             let note: String = "Compiling FunctionKit; later builds of Swift functions reuse it\n"
             FileHandle.standardError.write(Data(note.utf8))
         }
-        // No object files: Embedded Swift compiles what a function uses into the function's own.
+        // Objects are optional: Embedded Swift compiles what a function uses into its own object.
         for (name, folder) in [("Suppression", kit.suppression), ("FunctionKit", kit.functionKit)] {
+            let object: [String] = linksKitObjects ? ["-c", "-o", "\(beside)/\(name).o"] : []
             try compile(
                 name,
-                try swiftFiles(folder),
+                object + (try swiftFiles(folder)),
                 kit: beside,
                 into: beside,
                 from: folder,
@@ -326,7 +347,7 @@ package struct Toolchain {
 
     /// Names what the kit is built from: the toolchain, and every file by size and time.
     private func stamp() throws(Failure) -> String {
-        var lines = [bin, "without objects"]
+        var lines = [bin, linksKitObjects ? "with objects" : "without objects"]
         let files = try swiftFiles(kit.suppression) + (try swiftFiles(kit.functionKit))
         for path in files + [kit.shim] {
             do {

@@ -1,9 +1,11 @@
 """Functions that begin as one of those that Quell comes with, and fixtures that people write."""
 
+import json
+
 import pytest
 
-from cluster import quell
-from fn import edit, fn
+from cluster import DEADLINE, quell
+from fn import edit, fn, greet, shipped
 
 
 @pytest.mark.parametrize("model", [
@@ -15,6 +17,19 @@ def test_what_quell_comes_with(tmp_path, model):
     assert made.returncode == 0, made
     told = fn(None, "test", str(tmp_path / "ours"))
     assert "passed" in told and "FAILED" not in told, told
+
+
+@pytest.mark.slow
+def test_a_module_within_its_limit_in_an_earlier_release_builds(tmp_path):
+    """The webhook is smaller when it is linked with the kit's objects, as in 0.5.0."""
+    folder = shipped("webhook", tmp_path)
+    usual = json.loads(fn(None, "build", folder, "--json"))["wasm_bytes"]
+    edit(folder, "function.yaml", "artifact_bytes: 131072", f"artifact_bytes: {usual - 1}")
+    tested = fn(None, "test", folder, "--json", timeout=3 * DEADLINE)  # It compiles the kit again.
+    assert json.loads(tested)["wasm_bytes"] < usual
+    too_large = greet(tmp_path)
+    edit(too_large, "function.yaml", "artifact_bytes: 16384", "artifact_bytes: 4096")
+    assert "limits.artifact_bytes: is 4096" in fn(None, "build", too_large, code=78)
 
 
 def test_rules_for_messages_are_tried(tmp_path):

@@ -83,7 +83,8 @@ struct BuiltFunction {
                 sources: DevCluster.absolute(project.sources),
                 stackBytes: project.stackBytes,
                 pages: project.memoryPages,
-                windows: project.windows
+                windows: project.windows,
+                limitBytes: project.artifactBytes
             )
         }
         self.project = project
