@@ -329,7 +329,11 @@ def test_outages_during_a_campaign(framework: str, tmp_path: Path) -> None:
             print(f"\n{framework}: {working.result()} newsletters wait")
             assert working.result() >= 5_000 and len(sink.mails) == sent + 100
         sink.unthrottled.set()
-        eventually(lambda: campaign.do("work") == 0, "an empty queue", 3 * DEADLINE, every=1)
+        # Until a node responds, the client reschedules jobs without a request. The first round
+        # sends 4,500 messages, so its time must not count against the wait for the last few.
+        eventually(lambda: campaign.do("check", [ANN], "marketing", "news")[0], "an allow")
+        print(f"\n{framework}: {campaign.do('work')} newsletters need another attempt")
+        eventually(lambda: campaign.do("work") == 0, "an empty queue", every=1)
     assert sorted(one for one in sink.recipients if one != BOB) == sorted({*readers} - {*leavers})
 
 
