@@ -135,7 +135,7 @@ install_on_debian() {
 
     # Only services that are installed now get disabled: one that was there before may be in use.
     for service in redis-server nats-server nginx haproxy postgresql prometheus \
-        prometheus-{alertmanager,node-exporter,blackbox-exporter} serf postfix opendkim; do
+        prometheus-{alertmanager,node-exporter,blackbox-exporter} serf postfix opendkim etcd; do
         if [[ " ${missing[*]} " == *" $service"[\ -]* ]]; then services+=("$service"); fi
     done
     if [[ $(id -u) -ne 0 ]]; then
