@@ -289,13 +289,14 @@ package final class BackupRun: Sendable {
                 if chunk.isFull { try hand(writer.seal(chunk.take())) }
             }
         }
+        let previous: RepeatedRows? = order.recent.newest
         for table in CopiedTable.allCases where addition == nil {
             var last: [UInt8] = []
             var isEnd = false
             while !isEnd {
                 isEnd = try reader.forEachRow(of: table, after: last) { key, value in
                     chunk.add(table.rawValue, key, value)
-                    repeated.remember(table, key, value)
+                    repeated.remember(table, key, value, after: previous)
                     guard chunk.isFull else { return true }
                     last = chunk.lastKey
                     return false

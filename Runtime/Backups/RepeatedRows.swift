@@ -6,8 +6,8 @@
 // hashes of these rows for its recent backups, and an increment that builds on one of those omits
 // the unchanged rows. If the node remembers no backup of the chain, the increment has all rows.
 //
-// A changed setting goes into two increments, so that no setting depends on a single increment.
-// Functions are repeated once an hour.
+// A changed setting or a new audit log entry goes into two backups, so that none depends on a single
+// file. Functions are repeated once an hour.
 
 import Storage
 import Suppression
@@ -27,7 +27,7 @@ struct RepeatedRows: Sendable {
     private var functionsMillis: UInt64
     /// The rows that later increments omit.
     private var stored: Set<Digest> = []
-    /// The settings that only this increment contains.
+    /// The settings and audit log entries that only this backup contains.
     private var storedOnce: Set<Digest> = []
 
     /// Starts tracking the rows of a new backup.
@@ -37,7 +37,12 @@ struct RepeatedRows: Sendable {
     }
 
     /// Remembers a row of a full backup if increments would otherwise repeat it.
-    mutating func remember(_ table: CopiedTable, _ key: Span<UInt8>, _ value: Span<UInt8>) {
+    mutating func remember(
+        _ table: CopiedTable,
+        _ key: Span<UInt8>,
+        _ value: Span<UInt8>,
+        after previous: RepeatedRows?
+    ) {
         guard table == .registers || table == .counts || table == .history else { return }
         // Increments contain only the counts of recent days.
         if table == .counts, let count = CountKey(decoding: key),
@@ -48,7 +53,12 @@ struct RepeatedRows: Sendable {
         let name: [UInt8] = unsafe key.withUnsafeBufferPointer { unsafe Array($0) }
         guard RepeatedRows.isRepeated(table, name) else { return }
         let bytes: [UInt8] = unsafe value.withUnsafeBufferPointer { unsafe Array($0) }
-        stored.insert(RepeatedRows.digest(table.rawValue, name, bytes))
+        let digest: Digest = RepeatedRows.digest(table.rawValue, name, bytes)
+        if table != .counts, previous?.contains(digest) == false {
+            storedOnce.insert(digest)
+        } else {
+            stored.insert(digest)
+        }
     }
 
     /// Returns whether an increment must include this database row, and remembers the row.
@@ -61,7 +71,7 @@ struct RepeatedRows: Sendable {
         guard RepeatedRows.isRepeated(table, key) else { return true }
         let digest: Digest = RepeatedRows.digest(table.rawValue, key, value)
         let isNeeded: Bool = ancestor?.stored.contains(digest) != true
-        if isNeeded, table == .registers, ancestor?.storedOnce.contains(digest) != true {
+        if table != .counts, ancestor?.contains(digest) != true {
             storedOnce.insert(digest)
         } else {
             stored.insert(digest)
@@ -84,6 +94,10 @@ struct RepeatedRows: Sendable {
         return !ancestor.stored.contains(digest)
     }
 
+    private func contains(_ digest: Digest) -> Bool {
+        stored.contains(digest) || storedOnce.contains(digest)
+    }
+
     private static func isRepeated(_ table: CopiedTable, _ key: [UInt8]) -> Bool {
         table == .registers || table == .counts || table == .history && key.starts(with: Act.prefix)
     }
@@ -102,6 +116,9 @@ package final class RecentBackups: Sendable {
     private let all: Mutex<[RepeatedRows]> = Mutex([])
 
     package init() {}
+
+    /// The rows of the newest backup, whichever chain it belongs to.
+    var newest: RepeatedRows? { all.withLock { $0.last } }
 
     /// Returns the rows of the first of these backups that the node remembers.
     func rows(ofFirst identities: [[UInt8]]) -> RepeatedRows? {

@@ -108,3 +108,15 @@ def test_nodes_that_take_turns(fresh, tmp_path: Path) -> None:
     verb(three.node, "key", "rm", "leaked", "--tenant", "demo")
     scheduled = eventually(lambda: set(folder.glob("*.qbk")) - before, "an increment").pop()
     assert scheduled.name.endswith("-increment.qbk") and scheduled.stat().st_size < SMALL_BYTES
+
+
+def test_no_new_setting_depends_on_a_full_backup(fresh, tmp_path: Path) -> None:
+    """The first increment repeats what the backup before the full one lacked."""
+    one, folder = fresh(), tmp_path / "backups"
+    folder.mkdir()
+    sign_up(one, "first", "second")
+    backed_up(one, "--to", folder)
+    sign_up(one, "late")
+    backed_up(one, "--to", folder)
+    sizes = [increment(one, folder).stat().st_size for _ in range(2)]
+    assert SMALL_BYTES < sizes[0] < 14_000 and sizes[1] < SMALL_BYTES, sizes
