@@ -40,11 +40,11 @@ public final class PeerServer {
     var targets: [PeerTarget] = []
     var byID: [PeerLinkID: PeerLink] = [:]
     var lastID: UInt64 = 0
-    /// The key that the next new target tries first.
+    /// The key with which to resume an address that was given up.
     ///
-    /// A cache node gives up on a distant address after one attempt, so the replacement must not
-    /// begin with the same key.
-    private var firstKey: Int = 0
+    /// A cache node gives up on a distant address after one attempt, so its next attempt there must
+    /// not begin with the same key.
+    private var nextKeys: [[UInt8]: Int] = [:]
     var strangers = 0
     /// Who gets no link any more.
     var evicted: Set<NodeID> = []
@@ -122,7 +122,7 @@ public final class PeerServer {
         guard !isEnding, !targets.contains(where: { $0.address == address }) else { return true }
         guard targets.count < Limits.peerTargets else { return false }
         var target: PeerTarget = PeerTarget(host: host, port: port)
-        target.firstKey = firstKey
+        target.firstKey = nextKeys.removeValue(forKey: address) ?? 0
         targets.append(target)
         begin(targets.count - 1)
         return true
@@ -132,7 +132,8 @@ public final class PeerServer {
     public func forget(host: String, port: Int) {
         let address = PeerTarget.address(host, port)
         guard let index = targets.firstIndex(where: { $0.address == address }) else { return }
-        if targets[index].failures > 0 { firstKey += 1 }
+        if nextKeys.count >= Limits.peerTargets { nextKeys.removeAll() }
+        nextKeys[address] = targets[index].firstKey + targets[index].failures
         targets.remove(at: index).dial?.close()
     }
 
