@@ -29,7 +29,7 @@ extension AdminService {
     /// The settings that delete a tenant's branding, and the functions that verify its callers.
     ///
     /// Such a function has a name that all tenants share, so only its versions for this tenant are
-    /// deleted. It is removed if one of them is active, or the ban would activate an older version.
+    /// deleted. If one of them is active, it is removed too, so that no older version takes over.
     func cleanup(after tenant: KnownTenant) -> [(Setting, final: Bool)] {
         let reach: TenantReach = .tenant(String(decoding: tenant.name, as: UTF8.self))
         let versions: [ArtifactNotice] = deploys.machine.notices.filter {

@@ -7,6 +7,8 @@ package struct ExportedRecipient: Sendable {
     package let hash: String
     /// The node knows that it lacks a change, such as a consent that it did not see.
     package let hasGap: Bool
+    /// Changes are missing, but retention or the limit on repeated events may have removed them.
+    package let isShortened: Bool
     private let members: [JSONMember]
 
     fileprivate init?(_ json: JSONValue) {
@@ -17,8 +19,8 @@ package struct ExportedRecipient: Sendable {
         self.hash = hash
         let isIncomplete: Bool = json["incomplete"]?.array?.isEmpty == false
         let isUnseen: Bool = history.contains { $0["lifted_unseen"]?.bool == true }
-        // No node has what expired.
         hasGap = (isIncomplete || isUnseen) && json["expired_before"]?.string == nil
+        isShortened = !hasGap && (isIncomplete || isUnseen || json["whole_since"]?.string == nil)
     }
 
     /// The line, with the member `address` if one is given.

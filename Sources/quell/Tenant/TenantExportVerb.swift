@@ -46,6 +46,7 @@ struct TenantExportVerb: ParsableCommand {
         limits.answerMillis = 120_000  // after a large import, a node catches up first
         var (count, matchedCount, gapsCount): (Int, Int, Int) = (0, 0, 0)
         var (isRestored, isErased): (Bool, Bool) = (false, false)
+        var shortenedCount: Int = 0
         var after: String?
         repeat {
             let page: TenantExportPage
@@ -65,6 +66,7 @@ struct TenantExportVerb: ParsableCommand {
             count += lines.count
             matchedCount += page.recipients.count { known[$0.hash] != nil }
             gapsCount += page.recipients.count { $0.hasGap }
+            shortenedCount += page.recipients.count { $0.isShortened }
             (isRestored, isErased) = (isRestored || page.isRestored, isErased || page.isErased)
             after = page.next
         } while after != nil
@@ -76,6 +78,13 @@ struct TenantExportVerb: ParsableCommand {
             note(
                 "warning: the history of \(Terminal.count(gapsCount, "recipient")) is incomplete; "
                     + "other nodes may have the rest, so run `quell repair` and export again"
+            )
+        }
+        if shortenedCount > 0, !isErased {
+            note(
+                "warning: the history of \(Terminal.count(shortenedCount, "recipient")) may lack "
+                    + "events that expired or exceeded the limit, or that this node missed; run "
+                    + "`quell repair` before the export to rule that out"
             )
         }
         if isRestored { note("warning: this node was restored, and may lack recent opt-outs") }
