@@ -87,8 +87,10 @@ struct VerbTests {
             #expect(ClientError.refused(status: status, title: "t", detail: "").isPassing)
         }
         for status in [400, 404] {
-            #expect(!ClientError.refused(status: status, title: "t", detail: "").isPassing)
+            #expect(!ClientError.refused(status: status, title: "t", detail: "why").isPassing)
         }
+        // A 404 without Quell's detail comes from a proxy.
+        #expect(ClientError.refused(status: 404, title: "t", detail: "").isPassing)
         #expect(!ClientError.notPermitted("key").isPassing)
     }
 
