@@ -6,7 +6,7 @@
 // hashes of these rows for its recent backups, and an increment that builds on one of those omits
 // the unchanged rows. If the node remembers no backup of the chain, the increment has all rows.
 //
-// A changed setting or a new audit log entry goes into two backups, so that none depends on a single
+// A changed setting or a new audit log entry goes into two backups, so that none depends on one
 // file. Functions are repeated once an hour.
 
 import Storage

@@ -38,9 +38,9 @@ extension NodeLoop {
         // systemd deletes its copy of the key when the node stops; the shipped unit reads this one.
         let isCredential: Bool = config.clusterKeyFile.hasPrefix("/run/credentials/")
         let key: String = isCredential ? "/etc/quell/keys/cluster.key" : config.clusterKeyFile
-        let data: String = config.dataDirectory
+        let folder: String = config.dataDirectory
         let words: [String] = [
-            "quell", "restore", data, "--data", data + "-restored", "--keys", "new-keys",
+            "quell", "restore", folder, "--data", folder + "-restored", "--keys", "new-keys",
             "--old-cluster-key", key, "--name", config.name, "--zone", config.zone,
         ]
         return words.map(shellWord).joined(separator: " ")
