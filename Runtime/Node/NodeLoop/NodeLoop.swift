@@ -336,7 +336,7 @@ final class NodeLoop: Turn {
             let isOwn: Bool = !waiters.isEmpty
             pace.noteWrite(isOwn: isOwn, at: Clock.kernelNanoseconds())
             let isFew: Bool = underWay <= Suppression.Limits.vigilChangesCount
-            loop.vigil = isFew && (isOwn || pace.isBackToBack) ? vigils.answer : nil
+            loop.vigil = isFew && pace.isBackToBack ? vigils.answer : nil
         } else {
             pace.noteIdle(at: Clock.kernelNanoseconds())
         }
