@@ -34,6 +34,18 @@ class ShopMailer < ActionMailer::Base
   end
 end
 
+# Sends a copy that Quell refuses, and hides the error.
+class AuditObserver
+  def self.delivered_email(mail)
+    return unless mail["X-Audit"]
+
+    Mail.new(from: mail.from, to: mail.from, "X-Quell-Topics" => "news").deliver
+  rescue Quell::InvalidMessage
+    nil
+  end
+end
+ActionMailer::Base.register_observer(AuditObserver)
+
 # The application's own job, which sends several messages.
 class BatchJob < ActiveJob::Base
   retry_on Quell::NotSent, Net::SMTPServerBusy

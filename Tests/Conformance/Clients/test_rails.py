@@ -192,6 +192,12 @@ def test_a_job_that_queues_itself_starts_anew(app: Application, sink: Sink, job:
     assert [app.do("work"), app.do("work")] == [1, 1] and sink.recipients == [ANN, ANN]
 
 
+def test_a_further_message_does_not_fail_the_job(app: Application, sink: Sink) -> None:
+    """The queue's own retry would repeat the job's message."""
+    app.do("enqueue", [mail(ANN, headers={"X-Audit": "yes"})])
+    assert not app.attempt("work")["error"] and len(sink.mails) == 1
+
+
 @pytest.mark.parametrize("header", ["X-Quiet", "X-Rescue"])
 def test_a_job_fails_if_quell_stops_its_mail(
         app: Application, own: Cluster, sink: Sink, header: str) -> None:

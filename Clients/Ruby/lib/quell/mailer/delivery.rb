@@ -28,11 +28,19 @@ module Quell
         @plan = Plan.new(@mail, @settings).read
         send_to_all
       rescue StandardError => e
-        fail_job(e) if @job&.delivery_job? && caused_by_quell?(e)
+        fail_job(e) if fails_job?(e)
         raise
       end
 
       private
+
+      # Only the retry after NotSent skips delivered copies, so no other error of a further message
+      # may fail the job.
+      def fails_job?(error)
+        return @job&.delivery_job? if error.is_a?(NotSent)
+
+        @job&.queued_for?(@mail) && caused_by_quell?(error)
+      end
 
       # `raise_delivery_errors` governs only the errors that would also occur without Quell.
       def caused_by_quell?(error)

@@ -50,7 +50,8 @@ module Quell
 
       def quell_track(&block)
         delivery_job = self.class.ancestors.map(&:to_s).intersect?(DELIVERY_JOBS)
-        progress = Progress.new(job_id, @quell_sent || [], delivery_job) { quell_step }
+        action = arguments.first(2).join("#") if delivery_job
+        progress = Progress.new(job_id, @quell_sent || [], action) { quell_step }
         @quell_progress = progress
         @quell_outer_error = $ERROR_INFO
         @quell_sent = nil

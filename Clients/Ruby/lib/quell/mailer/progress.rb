@@ -12,18 +12,22 @@ module Quell
 
       def self.current = Thread.current[:quell_progress]
 
+      # `action` names the mailer and action of `deliver_later`, and is nil in any other job.
       # The block returns the number of the job's current step.
-      def initialize(id, sent, delivery_job, &step)
+      def initialize(id, sent, action, &step)
         @step = step
         @id = id
         @sent = sent.dup
         @earlier = sent.tally
         @unsent = {}.compare_by_identity
-        @delivery_job = delivery_job
+        @action = action
       end
 
       # True for `deliver_later`, whose message is the same even if a retry renders other text.
-      def delivery_job? = @delivery_job
+      def delivery_job? = !@action.nil?
+
+      # False for a further message that the job sends, such as an observer's copy.
+      def queued_for?(mail) = delivery_job? && mail.quell_origins&.first == @action
 
       def as_current
         outer = Progress.current
