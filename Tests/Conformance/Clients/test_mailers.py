@@ -167,6 +167,13 @@ def test_the_same_object_continues(app: Application, sink: Sink) -> None:
     assert "550 no" in app.send(CY)["error"]
 
 
+def test_a_rejection_does_not_hide_a_temporary_failure(app: Application, sink: Sink) -> None:
+    """A queue retries according to the error that it gets."""
+    sink.moods.update({ANN: b"450 later", CY: b"550 no"})
+    error = app.send(ANN, BOB, CY)["error"]
+    assert "450 later" in error or "NotSent" in error
+
+
 def test_an_old_allow_is_checked_again(app: Application, own: Cluster, sink: Sink) -> None:
     late = address()
     app.configure(own, sink, {"fresh_for": 0.1})

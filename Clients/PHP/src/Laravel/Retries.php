@@ -13,8 +13,6 @@ use Illuminate\Queue\MaxAttemptsExceededException;
 use Quell\Mailer\Delivery;
 use Quell\Mailer\NotSent;
 use Quell\Mailer\Progress;
-use Symfony\Component\Mailer\Exception\HttpTransportException;
-use Symfony\Component\Mailer\Exception\TransportExceptionInterface;
 
 /**
  * @internal Retries queued mail for which the application has set no retries.
@@ -35,9 +33,6 @@ final class Retries
     private const LONGEST_PAUSE_SECONDS = 3600;
     /** SQS hides a message for at most 12 hours after a worker has received it. */
     private const SQS_PAUSE_SECONDS = 11 * 3600;
-    /** Symfony's messages for an SMTP reply, a broken connection and an exhausted failover. */
-    private const OUTAGE
-        = '/^(Expected response code|Unable to (read|write|connect)|(All|No) transports f)/';
 
     /** Null for Laravel's default of one attempt, and 0 for no limit. */
     private ?int $workerTries = null;
@@ -105,7 +100,8 @@ final class Retries
             $saved->noteWaiting();
         }
         $isTemporary = $error instanceof NotSent
-            || self::retriesAnyOutage() && $saved->progress->hasMail && self::isTemporary($error);
+            || self::retriesAnyOutage() && $saved->progress->hasMail
+                && Delivery::isTemporary($error);
         $this->failUnlessRetried($job, $error, $isTemporary && $saved->isSaved());
         if (!$job->isDeletedOrReleased() && $seconds = $this->pause($job, $error)) {
             $job->release($seconds);
@@ -120,22 +116,6 @@ final class Retries
     private static function retriesAnyOutage(): bool
     {
         return config('mail.quell') !== null;
-    }
-
-    /** An error of unknown meaning may be a rejection, which a retry would only repeat. */
-    private static function isTemporary(\Throwable $error): bool
-    {
-        if (!$error instanceof TransportExceptionInterface) {
-            return false;
-        }
-        if (Delivery::isConnectionError($error)) {
-            return true;
-        }
-        if ($error instanceof HttpTransportException) {
-            $status = $error->getResponse()->getInfo('http_code');
-            return $status >= 500 || in_array($status, [408, 429], true);
-        }
-        return preg_match(self::OUTAGE, $error->getMessage()) && !Delivery::isRefusal($error);
     }
 
     private function allowsAttempt(int $number): bool

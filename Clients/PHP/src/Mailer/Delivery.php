@@ -6,6 +6,7 @@ namespace Quell\Mailer;
 
 use Quell\Answer;
 use Quell\Client;
+use Symfony\Component\Mailer\Exception\HttpTransportException;
 use Symfony\Component\Mailer\Exception\TransportExceptionInterface;
 use Symfony\Component\Mailer\SentMessage;
 use Symfony\Component\Mime\Address;
@@ -15,6 +16,9 @@ final class Delivery
 {
     /** Symfony has no exception classes for these. */
     private const CONNECTION_ERROR = '/^(Connection|Failed to authenticate|Could not reach)/';
+    /** Symfony's messages for an SMTP reply, a broken connection and an exhausted failover. */
+    private const OUTAGE
+        = '/^(Expected response code|Unable to (read|write|connect)|(All|No) transports f)/';
 
     private readonly ?Progress $job;
     /** Identifies the message in a later attempt. */
@@ -49,6 +53,22 @@ final class Delivery
     public static function isConnectionError(TransportExceptionInterface $error): bool
     {
         return (bool) preg_match(self::CONNECTION_ERROR, $error->getMessage());
+    }
+
+    /** An error of unknown meaning may be a rejection, which a retry would only repeat. */
+    public static function isTemporary(\Throwable $error): bool
+    {
+        if (!$error instanceof TransportExceptionInterface) {
+            return false;
+        }
+        if (self::isConnectionError($error)) {
+            return true;
+        }
+        if ($error instanceof HttpTransportException) {
+            $status = $error->getResponse()->getInfo('http_code');
+            return $status >= 500 || in_array($status, [408, 429], true);
+        }
+        return preg_match(self::OUTAGE, $error->getMessage()) && !self::isRefusal($error);
     }
 
     public function run(): ?SentMessage
@@ -224,7 +244,10 @@ final class Delivery
             if (self::isConnectionError($error)) {
                 throw $error;
             }
-            $this->error = $error;
+            // A queue decides by this error whether to retry, so a rejection must not replace it.
+            if (!$this->error || !self::isTemporary($this->error)) {
+                $this->error = $error;
+            }
             $this->settings->warn("could not deliver a copy of {$this->plan->origins[0]}", $error);
             $outcome = self::isRefusal($error) ? 'refused' : 'unsent';
         }
