@@ -36,6 +36,8 @@ extension ListStates {
         guard options.isStrict, options.isExclusive else { return nil }
         for column in columns {
             for wanted in column.unseenWanted where wanted.count >= ListLimits.misspelledLetters {
+                // Codes such as 5.1.2 and 5.2.2 resemble each other without being misspelled.
+                if wanted.contains(where: \.isNumber) { continue }
                 if CellState(wanted.utf8.span, column.role.kind).verdict == .allow { continue }
                 for value in column.values where value.state.verdict == .stop && !value.isMatch {
                     let seen: String = value.label.lowercased()

@@ -159,6 +159,12 @@ def test_strict_refuses_a_misspelled_opt_out(cluster: Cluster, tmp_path: Path) -
     assert not denied_by_list(cluster, people, *wrong[1:])
 
 
+def test_a_similar_code_is_no_misspelling(cluster: Cluster, tmp_path: Path) -> None:
+    codes = People("email,status\nLEFT,5.1.1\nSTAYS,5.2.2", tmp_path)
+    flags = ("--strict", "--only", "status=5.1.1", "--only", "status=5.1.2")
+    assert denied_by_list(cluster, codes, *flags) == codes.left
+
+
 def test_only_still_selects_active_rows(cluster: Cluster, tmp_path: Path) -> None:
     people = People("email,active\nLEFT,true\nSTAYS,false", tmp_path)
     assert denied_by_list(cluster, people, "--only", "active=true") == people.left
