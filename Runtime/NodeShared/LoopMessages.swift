@@ -260,6 +260,7 @@ package struct RelayedCall: Sendable {
 package struct RelayedAnswer: Sendable {
     private let status: HTTPStatus
     private let body: [UInt8]
+    private let isNDJSON: Bool
 
     /// Takes an answer apart that was written for no connection.
     package init(_ answer: consuming HTTPAnswer) {
@@ -270,11 +271,14 @@ package struct RelayedAnswer: Sendable {
         let end = Array("\r\n\r\n".utf8)
         let start = bytes.indices.first { bytes[$0...].starts(with: end) }
         body = Array(bytes[((start ?? bytes.count - end.count) + end.count)...])
+        let type: [UInt8] = Array("Content-Type: application/x-ndjson".utf8)
+        isNDJSON = (0..<(start ?? 0)).contains { bytes[$0...].starts(with: type) }
     }
 
     package func write(into answer: inout HTTPAnswer) {
         answer.start(status)
         if status == .unavailable { answer.field("Retry-After", "2") }
+        guard !isNDJSON else { return answer.send("application/x-ndjson", body.span) }
         answer.send(
             status == .ok ? "application/json" : "application/problem+json",
             body.span

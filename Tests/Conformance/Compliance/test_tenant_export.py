@@ -31,7 +31,9 @@ def test_before_and_after_the_deletion(fresh: Callable[..., Cluster], tmp_path: 
     Api(one.node, new_tenant(one)[1]).suppress(address())
     own = [json.loads(line) for line in quell("export", *target).stdout.splitlines()]
     events = history(api, reader)
-    page = admin(one, one.node, path="/v1/tenants/export?tenant=demo").text.splitlines()
+    answer = admin(one, one.node, path="/v1/tenants/export?tenant=demo")
+    assert answer.header("content-type") == "application/x-ndjson"
+    page = answer.text.splitlines()
     assert json.loads(page[-1])["next"] == json.loads(page[-2])["recipient"], "several pages"
 
     assert quell("tenant", "rm", "demo", *target).returncode == 0
