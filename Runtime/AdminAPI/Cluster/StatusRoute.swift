@@ -87,10 +87,9 @@ extension AdminService {
             json.endArray()
             json.key("functions")
             json.beginArray()
-            let own: String? = tenant.map { String(decoding: $0.name, as: UTF8.self) }
             for state in deploys.runtime.states {
-                if let own, isForOtherTenant(state.name, than: own) { continue }
-                json.function(state)
+                let owner: [UInt8]? = FunctionName(state.name).tenant.map { Array($0.utf8) }
+                if !isForTenant || owner == nil || owner == tenant?.name { json.function(state) }
             }
             json.endArray()
             json.endObject()

@@ -41,13 +41,6 @@ extension AdminService {
         asker.changes(name) && refusal(of: asker, name, new: nil) == nil
     }
 
-    /// Whether a function belongs to another tenant, or its active version acts only for one.
-    func isForOtherTenant(_ name: String, than tenant: String) -> Bool {
-        let owner: String? =
-            FunctionName(name).tenant ?? deploys.runtime.state(name)?.version?.grants.callerTenant
-        return owner != nil && owner != tenant
-    }
-
     private func refusal(of asker: FunctionAsker, _ name: String, new: Manifest?) -> Refused? {
         guard !asker.isForAllTenants, FunctionName(name).tenant == nil,
             catalog.tenantsCount(.active) > 1

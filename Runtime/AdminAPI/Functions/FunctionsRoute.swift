@@ -31,8 +31,7 @@ extension AdminService {
             .sorted { $0.activation.name < $1.activation.name }
         // A key learns nothing about the functions of other tenants.
         func isVisible(_ name: String) -> Bool {
-            asker.isAdmin || !isForOtherTenant(name, than: asker.tenantName)
-                || isAuthorized(asker, name)
+            asker.isAdmin || [nil, asker.tenantName].contains(FunctionName(name).tenant)
         }
         let bans = catalog.bans.filter { isVisible($0.name) }
         let (deployers, labels) = (catalog.deployers, deploys.labels)

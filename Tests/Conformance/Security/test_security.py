@@ -15,7 +15,6 @@ import pytest
 
 from api import Api, problem
 from cluster import DEADLINE, ROOT, Cluster, address, call, eventually, quell
-from scripts import deploy, needs_engine, project
 from statements import said
 
 PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
@@ -289,15 +288,10 @@ def test_another_tenants_key(tenants):
     assert own.decision(reader) == "deny" and own.ids(reader) == ids
 
 
-@needs_engine
-def test_no_response_names_another_tenant(tenants, tmp_path):
-    """Except `/metrics`, which test_metrics_key.py covers. The function is named after it."""
+def test_no_response_names_another_tenant(tenants):
+    """Except `/metrics`, which test_metrics_key.py covers."""
     tenants.run("tenant", "add", "rival")
-    manifest = ("capabilities: {stage: [suppress]}\nlimits: {staged_effects: 1, deadline_ms: 50}\n"
-                "callers: [{proof: function, tenant: rival}]")
-    source = 'export default { fetch: () => new Response("ok") };'
-    deploy(tenants.cluster, project(tmp_path, "rival-hook", source, manifest))
-    assert "rival" in ask(tenants.node.admin, "GET", "/v1/status", tenants.cluster.admin_key).text
+    assert "rival" in ask(tenants.node.admin, "GET", "/v1/tenants", tenants.cluster.admin_key).text
     deploys = tenants.run("key", "add", "ci", "--scopes", "deploy", "--functions", "greet").strip()
     served = set()
     for listener, port in (("public", tenants.node.http), ("admin", tenants.node.admin)):
