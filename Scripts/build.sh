@@ -44,7 +44,9 @@ echo 'build: the program (a first build compiles about 50 Swift modules and 400 
 # from Debian, or from the tarball of Scripts/package.sh, which has them in lib/quell. A backtrace
 # names its lines; what else a debugger would want takes a tenth of the time to build.
 # --disable-new-dtags makes lib/quell apply to the libraries that libzip itself needs, too.
+# The only C++ is BoringSSL, whose debug assertions make verifying a signature 60% slower.
 build_with_progress .build/build.log -c release --product quell --static-swift-stdlib \
+    -Xcxx -DNDEBUG \
     -Xswiftc -gline-tables-only -Xcc -gline-tables-only -Xlinker "$commit_object" \
     -Xlinker "-rpath=\$ORIGIN/../lib/quell" -Xlinker --disable-new-dtags
 # For `sudo make install`, whose PATH may lack Swift.
