@@ -37,8 +37,8 @@ enum AdminEndpoint: DescribedRoutes, Hashable, CustomStringConvertible {
     var row: Route {
         switch self {
         case .route(let route): route.row
-        case .get(let kind): Route(kind.setting.path, .get, .admin)
-        case .set(let kind): Route(kind.setting.path, .post, .admin)
+        case .get(let kind): Route(kind.setting.path, .get, kind == .pages ? .signingUp : .admin)
+        case .set(let kind): Route(kind.setting.path, .post, kind == .pages ? .signingUp : .admin)
         }
     }
 

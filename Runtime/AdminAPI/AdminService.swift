@@ -67,10 +67,12 @@ package final class AdminService: HTTPService {
     var pendingKeyChanges: [PendingKeyChange] = []
     var uploads: [ArtifactDigest: Upload] = [:]
     var auditReads: [AuditRead] = []
-    /// Requests for a new recovery key whose claim waits for a majority.
-    var claimingRequests: [Exchange: RecoveryKeyRequest] = [:]
+    /// Requests whose claim waits for a majority.
+    var claimingRequests: [Exchange: ClaimingRequest] = [:]
     /// The configuration of this node, then those of its connected peers.
     package var profiles: [NodeProfile] = []
+    /// The `finishedPurgesHash` of each connected member that has reported one.
+    package var finishedPurges: [NodeID: UInt64] = [:]
     /// Link secrets that were there when the present backup was asked for.
     var linkSecretsInBackup: [UInt64] = []
     /// The unknown names in the request that is being served.
@@ -135,7 +137,8 @@ package final class AdminService: HTTPService {
             if config.isCache, endpoint.needsMember {
                 throw Refused(
                     .unavailable,
-                    "This node holds a cache only. Use a node that holds all data."
+                    "This node holds a cache only. Use a node that holds all data.",
+                    code: .cacheNode
                 )
             }
             var call: Call = Call(head, bytes)
@@ -144,7 +147,16 @@ package final class AdminService: HTTPService {
             case (.get(let kind), .admin?): try show(kind.setting, call, into: &answer)
             case (.set(let kind), .admin(let admin)?):
                 return try change(setting: kind.setting, call, by: admin, exchange)
+            case (.get(let kind), .signUp(let key)?):
+                try requireCreator(key, of: parameter(call, "tenant"))
+                try show(kind.setting, call, into: &answer)
+            case (.set(let kind), .signUp(let key)?):
+                try requireCreator(key, of: call.json().required("tenant"))
+                return try change(setting: kind.setting, call, by: key, exchange)
             case (.get, _), (.set, _): throw Refused.noAdminPath
+            case (.route(let route), .signUp(let key)?):
+                guard route == .addTenant else { throw Refused.noAdminPath }
+                return try signUp(call, by: key, exchange)
             case (.route(let route), .admin(let admin)?):
                 return try serve(route, call, by: admin, exchange, into: &answer)
             case (.route(let route), .deployer(let deployer)?):
@@ -234,6 +246,9 @@ package final class AdminService: HTTPService {
             return try serve(route, call, for: FunctionAsker(admin), exchange, into: &answer)
         case .remove: return try removeFunction(call, by: admin, exchange)
         case .ban: return try banFunction(call, by: admin, exchange)
+        case .grants: functionGrants(into: &answer)
+        case .addGrant: return try addGrant(call, by: admin, exchange)
+        case .endGrant: return try endGrant(call, by: admin, exchange)
         case .prefixes: prefixes(into: &answer)
         case .addPrefix: return try addPrefix(call, by: admin, exchange)
         case .endPrefix: return try endPrefix(call, by: admin, exchange)
@@ -243,6 +258,8 @@ package final class AdminService: HTTPService {
         case .tenants: tenants(into: &answer)
         case .addTenant: return try changeItem(AdminService.addTenant, call, by: admin, exchange)
         case .endTenant: return try changeItem(AdminService.endTenant, call, by: admin, exchange)
+        case .purgeProgress: try purgeProgress(call, into: &answer)
+        case .purgeTenant: return try purgeTenant(call, by: admin, exchange)
         case .addStream: return try changeItem(AdminService.addStream, call, by: admin, exchange)
         case .endStream: return try changeItem(AdminService.endStream, call, by: admin, exchange)
         case .addTopic: return try changeItem(AdminService.addTopic, call, by: admin, exchange)
@@ -348,6 +365,7 @@ package final class AdminService: HTTPService {
         case admin(AdminKey)
         case deployer(FunctionAsker)
         case viewer(Viewer)
+        case signUp(SignUpKey)
     }
 
     /// The route that a head means, and whose key asks where it needs one.
@@ -360,7 +378,8 @@ package final class AdminService: HTTPService {
         let isProtected: Bool = config.adminMetricsNeedKey && route == .route(.metrics)
         let access: Access = isProtected ? .admin : route.row.access
         let text: [UInt8]? = keyText(head, bytes)
-        let takesAPIKey: Bool = [.viewing, .supporting, .listingAddresses].contains(access)
+        let takesAPIKey: Bool =
+            [.viewing, .supporting, .listingAddresses, .signingUp].contains(access)
         if takesAPIKey, route.needsMember, let text, catalog.isUnknownKey(text.span),
             store.isOutOfContact
         {
@@ -380,7 +399,8 @@ package final class AdminService: HTTPService {
             let percent = monitor.joining.progress.map { " (\($0.percent) % of the writes)" } ?? ""
             throw Refused(
                 .unavailable,
-                "This node has not joined its cluster yet\(percent); try again."
+                "This node has not joined its cluster yet\(percent); try again.",
+                code: .notJoined
             )
         }
         if let key = AdminKey(text: text.span), catalog.isAdmin(key) {
@@ -389,6 +409,15 @@ package final class AdminService: HTTPService {
         }
         let known: KnownKey? = apiKey(text)
         if let expiry = known?.expiry(at: now()) { throw expiry.refused }
+        if known?.scopes == .signUp, let key = ApiKey(text: text.span) {
+            guard access == .signingUp else {
+                throw Refused(.forbidden, "This key can only create tenants and brand them.")
+            }
+            guard let creator = signatories.creator(signingWith: key.signer.publicKey) else {
+                throw Refused(.unavailable, "This node has not received this key yet; try again.")
+            }
+            return .signUp(SignUpKey(key, creator: creator))
+        }
         if let known, !known.scopes.isDisjoint(with: [.view, .support]),
             let tenant = catalog.tenant(known.tenant), !tenant.isDeleted
         {
@@ -446,23 +475,29 @@ package final class AdminService: HTTPService {
         by signer: SettingSigner
     ) throws -> [Register] {
         try settings.map { setting, final in
-            guard let generation = store.nextGeneration(of: setting.registerName) else {
-                throw Refused(
-                    .conflict,
-                    "This node has stored an untrusted setting of this name that cannot be "
-                        + "replaced. Restart the node with an empty directory."
-                )
-            }
-            let register = signer.signed(
-                name: setting.registerName,
-                generation: generation,
-                final: final,
-                value: setting.value
-            )
+            let register: Register = try nextRegister(setting, final: final, by: signer)
             // It may have been retired while its request waited.
             guard signatories.doubts(register) == nil else { throw Refused.retiredAdmin }
             return register
         }
+    }
+
+    /// Signs a setting, without checking that the signer may write it.
+    func nextRegister(_ setting: Setting, final: Bool, by signer: SettingSigner) throws -> Register
+    {
+        guard let generation = store.nextGeneration(of: setting.registerName) else {
+            throw Refused(
+                .conflict,
+                "This node has stored an untrusted setting of this name that cannot be "
+                    + "replaced. Restart the node with an empty directory."
+            )
+        }
+        return signer.signed(
+            name: setting.registerName,
+            generation: generation,
+            final: final,
+            value: setting.value
+        )
     }
 
     /// Writes registers in their order; the answer waits for the gate.
@@ -493,7 +528,9 @@ package final class AdminService: HTTPService {
 
     /// Responds to a request whose settings were not acknowledged; they may still take effect.
     package func refused(_ exchange: Exchange, _ answer: AdminAnswer, _ refusal: Refusal) {
-        if let request = claimingRequests.removeValue(forKey: exchange) { withdraw(request) }
+        if let request = claimingRequests.removeValue(forKey: exchange) {
+            withdraw(request.claim, by: request.author)
+        }
         if case .key(let bytes, let name) = answer { unsaidKeys.keep(name, bytes) }
         listener.complete(exchange) { refusal.write(into: &$0) }
     }
@@ -545,6 +582,7 @@ package final class AdminService: HTTPService {
 extension Refused {
     fileprivate static let noAdminPath = Refused(
         .notFound,
-        "No such path on the admin listener."
+        "No such path on the admin listener.",
+        code: .unknownPath
     )
 }

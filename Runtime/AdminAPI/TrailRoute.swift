@@ -105,6 +105,7 @@ extension AdminService {
             case .admin(let publicKey, _, let name)?:
                 names[publicKey] = "admin " + (name.isEmpty ? "first" : name)
             case .key(_, let name, _, _, let right?)?: names[right.publicKey] = "key " + name
+            case .signUpKey(let publicKey, _, let name)?: names[publicKey] = "key " + name
             default: continue
             }
         }
@@ -132,8 +133,10 @@ extension AdminService {
         }
     }
 
+    /// A purged tenant has only its ID, which the entry of the purge shows beside the name.
     private func tenantName(_ id: TenantID) -> String? {
-        catalog.tenant(id).map { String(decoding: $0.name, as: UTF8.self) }
+        if catalog.isPurged(id) { return hexText(id.raw) }
+        return catalog.tenant(id).map { String(decoding: $0.name, as: UTF8.self) }
     }
 
     /// The tenant whose ID is the second part of a setting's name.
@@ -182,7 +185,7 @@ extension AdminService {
         let parts = register.printableName.split(separator: "/").map { String($0) }
         let secrets: [String: String] = [
             "cluster-key": "cluster key", "link-secret": "link secret", "token-key": "link key",
-            "receipt-key": "receipt key",
+            "receipt-key": "receipt key", "signup-key": "signature of sign-up key",
         ]
         if let kind = secrets[parts.first ?? ""], let id = parts.last { return "\(kind) \(id)" }
         if register.name == Draft.undoName {
@@ -190,7 +193,7 @@ extension AdminService {
         }
         switch register.setting {
         case .key(let tenant, let name, _, let scopes, _)?:
-            let owner = String(decoding: catalog.tenant(tenant)?.name ?? [], as: UTF8.self)
+            let owner: String = tenant == .everybody ? "*" : tenantName(tenant) ?? ""
             return "key \(name) of \(owner): \(scopes.words.joined(separator: ","))"
         case .keyLimits(_, let name, let limits)?:
             let expiry: String = limits.expiresMillis.map(Timestamp.text(millis:)) ?? "never"
@@ -206,6 +209,11 @@ extension AdminService {
             let trial = activation.trial.map { ", \($0.kind.word) \(hexText($0.digest.bytes))" }
             return "serves " + serving + (trial ?? "")
         case .ban(_, let name)?: return "a version of " + name
+        case .functionGrant(let name, let grant)?:
+            guard let grant else { return "withdrew the grant of \(name)" }
+            let kind: String = grant.credential.kind == .key ? "key" : "secret"
+            return "let version \(hexText(grant.digest.bytes)) of \(name) name any tenant, "
+                + "with the \(kind) \(grant.credential.name) of \(owner(of: grant))"
         case .stream(_, _, let name, _)?: return "stream " + name
         case .topic(_, _, _, let name)?: return "topic " + name
         case .deletion(let item, _)?:
@@ -215,9 +223,7 @@ extension AdminService {
         case .action(_, let words)?: return words
         case .format(let number)?: return "format \(number)"
         case .ledger(let number, let head, _)?: return "seal \(number): \(hexText(head))"
-        case .erased(let tenant)?:
-            let name = String(decoding: catalog.tenant(tenant)?.name ?? [], as: UTF8.self)
-            return "erasure of tenant " + name
+        case .erased(let tenant)?: return "erasure of tenant " + (tenantName(tenant) ?? "")
         case .signers(let roster)?:
             let lists: [String] = [roster.admins, roster.retired].map { keys in
                 let names: [String] = keys.map { authors[$0] ?? hexText($0) }

@@ -46,6 +46,8 @@ package enum Access: Equatable, Sendable {
     case deploying
     /// The same, and what is sent is signed by a deployer that the cluster trusts.
     case deployer
+    /// An admin key, or a sign-up key for a new tenant or one that it has created.
+    case signingUp
 
     /// For the routes that remove suppressions of one address.
     fileprivate static let resubscribing: Access = .key(.consent, or: .resubscribe)
@@ -87,7 +89,7 @@ package enum PublicRoute: RouteTable {
     case optOut, check, prepare
     case suppressions, suppress, consent, links, imports, export, changes, people
     case history, undo, importOrder, report, proof
-    case forwardFunction, announceForwarder, importEchoes
+    case forwardFunction, announceForwarder, importEchoes, allChanges
     case preferences, setPreferences, manageLink
     case recipients, fillAddresses
     case counts, events, observe, observations
@@ -118,6 +120,7 @@ package enum PublicRoute: RouteTable {
         case .importEchoes: Route("/v1/import/echoes", .post, .key(.bulkImport))
         case .export: Route("/v1/export", .get, .key(.export))
         case .changes: Route("/v1/changes", .get, .key(.changes))
+        case .allChanges: Route("/v1/changes/all", .get, .key(.feed))
         case .forwardFunction: Route("/v1/changes/function", .get, .key(.changes))
         case .announceForwarder: Route("/v1/changes/forwarder", .post, .key(.changes))
         case .recipients: Route("/v1/recipients", .get, .key(.addresses))
@@ -168,10 +171,12 @@ package enum AdminRoute: RouteTable {
     case repairProgress, repair
     case functions, publish, activate, rollback, canary, shadow, promote, ban, probe, remove
     case cacheLogs, planFunction
+    case grants, addGrant, endGrant
     case prefixes, addPrefix, endPrefix
     case deployers, addDeployer, endDeployer
     case tenants, addTenant, endTenant, optOutTotals
     case exportTenant, people, tenantCounts
+    case purgeProgress, purgeTenant
     case streams, addStream, endStream
     case topics, addTopic, endTopic
     case domainRules, enableDomainRules
@@ -239,6 +244,9 @@ package enum AdminRoute: RouteTable {
         case .ban: Route("/v1/functions/ban", .post, .admin)
         case .cacheLogs: Route("/v1/functions/logs", .get, .deploying)
         case .probe: Route("/v1/functions/probe", .post, .deploying)
+        case .grants: Route("/v1/functions/grants", .get, .admin)
+        case .addGrant: Route("/v1/functions/grants", .post, .admin)
+        case .endGrant: Route("/v1/functions/grants", .delete, .admin)
         case .prefixes: Route("/v1/functions/prefixes", .get, .admin)
         case .addPrefix: Route("/v1/functions/prefixes", .post, .admin)
         case .endPrefix: Route("/v1/functions/prefixes", .delete, .admin)
@@ -246,10 +254,12 @@ package enum AdminRoute: RouteTable {
         case .addDeployer: Route("/v1/deployers", .post, .admin)
         case .endDeployer: Route("/v1/deployers", .delete, .admin)
         case .tenants: Route("/v1/tenants", .get, .admin)
-        case .addTenant: Route("/v1/tenants", .post, .admin)
+        case .addTenant: Route("/v1/tenants", .post, .signingUp)
         case .endTenant: Route("/v1/tenants", .delete, .admin)
         case .optOutTotals: Route("/v1/tenants/opt-outs", .get, .admin)
         case .exportTenant: Route("/v1/tenants/export", .get, .admin)
+        case .purgeProgress: Route("/v1/tenants/purge", .get, .admin)
+        case .purgeTenant: Route("/v1/tenants/purge", .post, .admin)
         case .people: Route("/v1/people", .post, .admin)
         case .tenantCounts: Route("/v1/tenants/counts", .get, .admin)
         case .streams: Route("/v1/streams", .get, .viewing)
@@ -352,6 +362,8 @@ extension Route {
 package struct Refused: Error {
     package let status: HTTPStatus
     package let detail: String
+    /// Set only if a caller acts on this error.
+    package let code: ErrorCode?
     /// The methods of the path, where another one was asked.
     package private(set) var allowed: String?
     /// The client is told that it may send a name and a password.
@@ -362,9 +374,10 @@ package struct Refused: Error {
     /// too.
     package private(set) var isFinal: Bool = false
 
-    package init(_ status: HTTPStatus, _ detail: String) {
+    package init(_ status: HTTPStatus, _ detail: String, code: ErrorCode? = nil) {
         self.status = status
         self.detail = detail
+        self.code = code
     }
 
     /// The 503 that replaces this refusal on a node whose settings may be outdated.

@@ -248,6 +248,8 @@ package final class Catalog: Sendable {
     package let secret: ClusterSecret?
     /// What the keys of links are derived from, the oldest first.
     package let linkSecrets: [KnownLinkSecret]
+    /// The purged tenants, whose settings and API keys are in no catalog.
+    package let purged: PurgeOrders
     private let tenantTable: TenantTable
     private let keyTable: KeyTable
     private let admins: [[UInt8]]
@@ -273,8 +275,10 @@ package final class Catalog: Sendable {
     /// Whose signature makes an artifact worth running.
     package let deployers: [KnownDeployer]
     /// Which version of a function serves, and the generation that says so; no banned one, and
-    /// none of an erased tenant.
+    /// none of an erased or purged tenant.
     package let activations: [(activation: Activation, generation: UInt64)]
+    /// The functions that may name the tenant of a suppression, by name.
+    package let functionGrants: [String: FunctionGrant]
     /// Below which paths functions may have their own, such as `/pages`.
     package let prefixes: [String]
     /// The same with those that are allowed no more: mail that was sent has links there.
@@ -382,6 +386,7 @@ package final class Catalog: Sendable {
         clusterID = builder.clusterID
         sharedSecrets = builder.sharedSecrets
         deployers = builder.deployers
+        functionGrants = builder.functionGrants
         prefixes = builder.prefixes
         linkRoutes = builder.linkRoutes
         bans = builder.bans
@@ -391,7 +396,10 @@ package final class Catalog: Sendable {
         backupMillis = builder.backupMillis
         let banned = Set(builder.bans.map(\.digest))
         self.banned = banned
+        let purged: PurgeOrders = signatories.purged
+        self.purged = purged
         activations = builder.activations.filter { !tenants.isErasedOwner(of: $0.activation.name) }
+            .filter { !purged.containsOwner(ofFunction: $0.activation.name) }
             .map { ($0.activation.without(banned), $0.generation) }
     }
 
@@ -415,7 +423,12 @@ package final class Catalog: Sendable {
     package var unusable: [String] { rejected.values.joined().sorted() }
 
     /// When API keys expire, in milliseconds since 1970.
-    package var keyExpiries: [UInt64] { keyTable.expiries }
+    package var keyExpiries: [UInt64] { Array(keyTable.expiries.values) }
+
+    /// The API keys that have an expiry time and are not revoked, ordered by tenant and name.
+    package var expiringKeys: [KnownKey] {
+        keyTable.expiries.keys.compactMap { key(principal: $0) }.sorted { $0.order < $1.order }
+    }
 
     /// Their digests in hexadecimal digits.
     package var bannedWords: Set<String> { Set(banned.map { hexText($0.bytes) }) }
@@ -470,6 +483,13 @@ package final class Catalog: Sendable {
     /// A tenant's API key of this name, revoked or not.
     package func key(of tenant: TenantID, named name: String) -> KnownKey? {
         keyTable.byOwner[.key(tenant, name: Array(name.utf8))]
+    }
+
+    /// The name of a key's tenant, or `*` for a platform key; nil if the tenant is deleted.
+    package func ownerName(of key: KnownKey) -> String? {
+        guard key.tenant != .everybody else { return "*" }
+        guard let owner = tenant(key.tenant), !owner.isDeleted else { return nil }
+        return String(decoding: owner.name, as: UTF8.self)
     }
 
     /// The API key with this principal, revoked or not.
@@ -572,10 +592,13 @@ package struct CatalogBuilder {
     var unusable: [String] = []
     var deployers: [KnownDeployer] = []
     var activations: [(activation: Activation, generation: UInt64)] = []
+    var functionGrants: [String: FunctionGrant] = [:]
     var prefixes: [String] = []
     var linkRoutes: [FunctionRoute] = []
     var bans: [KnownBan] = []
     private var deletions: Deletions = Deletions()
+    /// The tenants that a sign-up key has created.
+    private var signedUp: Set<TenantID> = []
     private var sealedLinkSecrets: [Register] = []
     private var sealedReceiptKeys: [Register] = []
     private var byRank: [[(register: Register, setting: Setting)]] = Array(
@@ -620,7 +643,7 @@ package struct CatalogBuilder {
         case .receiptKey: sealedReceiptKeys.append(register)
         case .keyLimits(let tenant, let name, let limits):
             keyLimits[tenant, default: [:]][name] = limits
-        case .recoveryClaim, .deletion: break
+        case .recoveryClaim, .deletion, .tenantClaim, .signUpKey: break
         case .voters(let set): voters = set
         case .format(let number): format = number
         case .admin(let publicKey, let hash, let name):
@@ -651,6 +674,7 @@ package struct CatalogBuilder {
                 KnownDeployer(publicKey: publicKey, name: name, isRevoked: register.final)
             )
         case .function(let activation): activations.append((activation, register.generation))
+        case .functionGrant(let name, let grant): functionGrants[name] = grant
         case .prefix(let path, let isAllowed):
             if let route = FunctionRoute(path + "/*") { linkRoutes.append(route) }
             if isAllowed { prefixes.append(path) }
@@ -685,7 +709,12 @@ package struct CatalogBuilder {
         _ secret: ClusterSecret
     ) throws(TokenError) {
         switch setting {
-        case .tenant(let id, let name, let sealed):
+        case .tenant(let id, let name, let sealed, let creator):
+            // Under another ID, a sign-up key's tenant or stream could hide the real one.
+            if !creator.isEmpty {
+                guard (try? Names.tenantID(name)) == id else { throw .malformed }
+                signedUp.insert(id)
+            }
             let opened = try secret.open(sealed, for: .pepper, register: register.name)
             guard let pepper = Pepper(opened) else { throw .malformed }
             tenants[id] = TenantParts(
@@ -700,8 +729,11 @@ package struct CatalogBuilder {
                     later: linkSecrets.dropFirst().map(\.secret)
                 )
             )
-        case .keyLimits, .receiptKey, .recoveryClaim, .deletion: break
+        case .keyLimits, .receiptKey, .recoveryClaim, .deletion, .tenantClaim, .signUpKey: break
         case .stream(let tenant, let id, let name, let streamClass):
+            if signedUp.contains(tenant), (try? Names.streamID(of: tenant, name)) != id {
+                throw .malformed
+            }
             let entry = KnownStream(
                 id: id,
                 name: Array(name.utf8),
@@ -742,7 +774,7 @@ package struct CatalogBuilder {
                 throw .malformed
             }
         case .erased(let tenant): tenants[tenant]?.isErased = true
-        case .ledger, .action: break
+        case .ledger, .action, .functionGrant: break
         case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
             .prefix, .recovery, .backup, .era, .accept, .clusterKey, .linkSecret, .signers:
             break

@@ -31,17 +31,19 @@ package enum SettingOwner: ShardKey {
         guard let setting else { return nil }
         switch setting {
         case .action: return nil
+        case .functionGrant: self = .cluster
         case .key(let id, let name, _, _, _), .keyLimits(let id, let name, _):
             self = .key(id, name: Array(name.utf8))
+        case .tenantClaim(let claim): self = .tenant(claim.tenant)
         case .deletion(let item, _): self = .tenant(item.tenant)
         case .secret(let id, _, _): self = id == .everybody ? .cluster : .tenant(id)
-        case .tenant(let id, _, _), .stream(let id, _, _, _), .topic(let id, _, _, _),
+        case .tenant(let id, _, _, _), .stream(let id, _, _, _), .topic(let id, _, _, _),
             .tokenKey(let id, _, _, _), .tenantValue(let id, _), .domainRules(let id, _),
             .erased(let id):
             self = .tenant(id)
         case .receiptKey, .recoveryClaim, .admin, .clusterSecret, .clusterKey, .linkSecret,
             .signers, .voters, .format, .deployer, .function, .ban, .prefix, .ledger, .recovery,
-            .backup, .era, .accept:
+            .backup, .era, .accept, .signUpKey:
             self = .cluster
         }
     }

@@ -27,7 +27,7 @@ public struct TenantItem: Hashable, Sendable {
     /// The item that a setting creates; nil for every other kind of setting.
     public init?(createdBy setting: Setting) {
         switch setting {
-        case .tenant(let tenant, _, _): self.init(tenant)
+        case .tenant(let tenant, _, _, _): self.init(tenant)
         case .stream(let tenant, let stream, _, _): self.init(tenant, stream)
         case .topic(let tenant, let stream, let topic, _): self.init(tenant, stream, topic)
         default: return nil

@@ -59,6 +59,9 @@ public enum Feature: String, CaseIterable, Sendable {
     case essentialStreams = "essential_streams"
     case historyGaps = "history_gaps"
     case clickTimes = "click_times"
+    case functionGrants = "function_grants"
+    case tenantPurge = "tenant_purge"
+    case platformKeys = "platform_keys"
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -125,6 +128,9 @@ public enum Feature: String, CaseIterable, Sendable {
         case .essentialStreams: (6, "essential streams")
         case .historyGaps: (7, "restoring the start of the history after an outage")
         case .clickTimes: (7, "the time of a replayed click in the history")
+        case .functionGrants: (7, "functions that name the tenant of a suppression")
+        case .tenantPurge: (7, "purging a tenant")
+        case .platformKeys: (7, "sign-up keys and feed keys")
         }
     }
 }

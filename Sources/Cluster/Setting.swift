@@ -2,12 +2,14 @@
 // itself.
 //
 //     register name                        value, in fields of 16-bit length
-//     tenant/T                             name | sealed pepper
+//     tenant/T                             name | sealed pepper | creator, after a sign-up
+//     tenant-claim/T/K                     as in TenantClaim.swift; final once withdrawn
 //     stream/T/S                           name | class u8
 //     topic/T/S/P                          name
 //     one of these, then /deletion/ID      tenant u64 | stream u32 | topic u32 | id u64
 //     key/T/NAME                           hash 32 B | scopes u16 | what it deploys
 //     key-limits/T/NAME                    name | as in KeyLimits.swift
+//     signup-key/PUBLICKEY                 that key | creator | name, as in SignUpRights.swift
 //     domains/T, pages/T and others        as in TenantValue.swift
 //     receipt-key/PUBLICKEY                that key | created, milliseconds u64 | sealed seed
 //     recovery-claim/K                     as in RecoveryClaim.swift; final once withdrawn
@@ -25,6 +27,7 @@
 //     domain-rules/T/N                     stage N u8: 1 checks read them, 2 they may be written
 //     erased/T                             nothing but T: the deleted tenant's data is erased
 //     ban/DIGEST                           digest 32 B | name of the function
+//     grant/NAME                           as in FunctionGrant.swift
 //     secret/T/NAME                        name | sealed value, empty for one that is no more
 //     prefix/PATH                          path | u8 1, or 0 for one that is allowed no more
 //     recovery/PUBLICKEY                   that key | both public halves of the one it names
@@ -76,6 +79,12 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
     public static let resubscribe: KeyScopes = KeyScopes(rawValue: 2_048)
     /// Read and backfill stored addresses; no other scope implies it.
     public static let addresses: KeyScopes = KeyScopes(rawValue: 4_096)
+    /// Create starter tenants, and brand them.
+    public static let signUp: KeyScopes = KeyScopes(rawValue: 16_384)
+    /// Read the change feed of all tenants.
+    public static let feed: KeyScopes = KeyScopes(rawValue: 32_768)
+    /// The scopes of platform keys, which belong to no tenant and have exactly one scope.
+    public static let platform: KeyScopes = [.signUp, .feed]
 
     /// Every scope with its word.
     public static let words: [(scope: KeyScopes, word: String)] = [
@@ -83,6 +92,7 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
         (.bulkImport, "import"), (.export, "export"), (.link, "link"), (.deploy, "deploy"),
         (.changes, "changes"), (.view, "view"), (.support, "support"), (.webhook, "webhook"),
         (.resubscribe, "resubscribe"), (.addresses, "addresses"), (.history, "history"),
+        (.signUp, "signup"), (.feed, "feed"),
     ]
 
     /// All that senders need.
@@ -106,7 +116,13 @@ public struct KeyScopes: OptionSet, Equatable, Sendable {
 /// A register with its meaning.
 public enum Setting: Equatable, Sendable {
     /// A legal sender; the pepper is sealed under the cluster secret.
-    case tenant(TenantID, name: String, sealedPepper: [UInt8])
+    ///
+    /// `creator` is empty unless a sign-up key has created the tenant.
+    case tenant(TenantID, name: String, sealedPepper: [UInt8], creator: [UInt8] = [])
+    /// A request is about to create a tenant. Since format 7.
+    case tenantClaim(TenantClaim)
+    /// The signing half of a sign-up key, and the `creator` of its tenants. Since format 7.
+    case signUpKey(publicKey: [UInt8], creator: [UInt8], name: String)
     /// A class of mail.
     case stream(TenantID, StreamID, name: String, streamClass: StreamClass)
     /// A list inside a stream.
@@ -151,6 +167,8 @@ public enum Setting: Equatable, Sendable {
     case secret(TenantID, name: String, sealed: [UInt8])
     /// A version that serves no more, on any node; `name` is what it was a version of.
     case ban(ArtifactDigest, name: String)
+    /// A function may name the tenant of a suppression; nil once withdrawn. Since format 7.
+    case functionGrant(name: String, FunctionGrant?)
     /// Functions may have paths of their own below this one, such as `/pages`.
     case prefix(String, isAllowed: Bool)
     /// The newest seal of the history.
@@ -179,7 +197,10 @@ public enum Setting: Equatable, Sendable {
     public var registerName: [UInt8] {
         let text =
             switch self {
-            case .tenant(let tenant, _, _): "tenant/" + hexText(tenant.raw)
+            case .tenant(let tenant, _, _, _): "tenant/" + hexText(tenant.raw)
+            case .tenantClaim(let claim):
+                "tenant-claim/\(hexText(claim.tenant.raw))/\(hexText(claim.id))"
+            case .signUpKey(let publicKey, _, _): "signup-key/" + hexText(publicKey)
             case .stream(let tenant, let stream, _, _):
                 "stream/" + hexText(tenant.raw) + "/" + hexText(stream.raw)
             case .topic(let tenant, let stream, let topic, _):
@@ -205,6 +226,7 @@ public enum Setting: Equatable, Sendable {
             case .function(let activation): "function/" + activation.name
             case .secret(let tenant, let name, _): "secret/" + hexText(tenant.raw) + "/" + name
             case .ban(let digest, _): "ban/" + hexText(digest.bytes)
+            case .functionGrant(let name, _): "grant/" + name
             case .ledger: "ledger"
             case .domainRules(let tenant, let stage):
                 "domain-rules/\(hexText(tenant.raw))/\(stage.rawValue)"
@@ -225,10 +247,16 @@ public enum Setting: Equatable, Sendable {
     public var value: [UInt8] {
         var out: [UInt8] = []
         switch self {
-        case .tenant(let tenant, let name, let pepper):
+        case .tenant(let tenant, let name, let pepper, let creator):
             out.append(bigEndian: tenant.raw)
             out.append(field: Array(name.utf8))
             out.append(field: pepper)
+            if !creator.isEmpty { out.append(field: creator) }
+        case .tenantClaim(let claim): claim.encode(into: &out)
+        case .signUpKey(let publicKey, let creator, let name):
+            out.append(field: publicKey)
+            out.append(field: creator)
+            out.append(field: Array(name.utf8))
         case .stream(let tenant, let stream, let name, let streamClass):
             out.append(bigEndian: tenant.raw)
             out.append(bigEndian: stream.raw)
@@ -301,6 +329,9 @@ public enum Setting: Equatable, Sendable {
         case .ban(let digest, let name):
             out.append(field: digest.bytes)
             out.append(field: Array(name.utf8))
+        case .functionGrant(let name, let grant):
+            out.append(field: Array(name.utf8))
+            if let grant { grant.encode(into: &out) } else { out.append(field: []) }
         case .ledger(let number, let head, let sealedMillis):
             out.append(bigEndian: number)
             out.append(field: head)
@@ -345,11 +376,16 @@ public enum Setting: Equatable, Sendable {
             self = .deletion(item, id: try cursor.u64(bytes))
         case "tenant":
             let tenant = TenantID(raw: try cursor.u64(bytes))
-            self = .tenant(
-                tenant,
-                name: try cursor.name(bytes),
-                sealedPepper: try cursor.secret(bytes)
-            )
+            let name: String = try cursor.name(bytes)
+            let pepper: [UInt8] = try cursor.secret(bytes)
+            let creator: [UInt8] = cursor.offset < bytes.count ? try cursor.secret(bytes) : []
+            self = .tenant(tenant, name: name, sealedPepper: pepper, creator: creator)
+        case "tenant-claim": self = .tenantClaim(try TenantClaim(bytes, at: &cursor))
+        case "signup-key":
+            let publicKey: [UInt8] = try cursor.secret(bytes)
+            let creator: [UInt8] = try cursor.secret(bytes)
+            guard publicKey.count == 32, creator.count == 32 else { throw .malformed }
+            self = .signUpKey(publicKey: publicKey, creator: creator, name: try cursor.name(bytes))
         case "stream":
             let tenant = TenantID(raw: try cursor.u64(bytes))
             let stream = StreamID(raw: try cursor.u32(bytes))
@@ -436,6 +472,9 @@ public enum Setting: Equatable, Sendable {
         case "ban":
             guard let digest = ArtifactDigest(try cursor.secret(bytes)) else { throw .malformed }
             self = .ban(digest, name: try cursor.name(bytes))
+        case "grant":
+            let name: String = try cursor.name(bytes)
+            self = .functionGrant(name: name, try FunctionGrant(bytes, at: &cursor))
         case "ledger":
             let number = try cursor.u64(bytes)
             let head = try cursor.secret(bytes)

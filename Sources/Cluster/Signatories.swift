@@ -6,6 +6,7 @@
 // - The settings `recovery/` and `signers/` name the admin keys (Roster.swift).
 // - An ordinary setting needs an admin's signature, and is valid until that key is retired.
 // - An API key that may deploy a function can sign `function/NAME` (DeployRight.swift).
+// - A sign-up key can sign the first settings and the branding of a tenant (SignUpRights.swift).
 // - Voter lists after the first are unsigned, because a majority chooses them. After a recovery,
 //   they include the list that an admin signed (Charter.swift).
 // - An automatic rollback of a function is unsigned, and can only select code that a trusted
@@ -16,6 +17,11 @@
 // effect is the winner among the current admins' settings, so the order of arrival does not matter.
 // A setting from an unknown signer is kept in case that key becomes an admin. A setting from a
 // retired key has no effect.
+//
+// Retiring a key changes at once every value that depended on it. Where another admin has signed
+// the same value, only the signature in `believed` changes, and `review` does that in batches.
+//
+// An order to purge a tenant counts without a signature, and removes the tenant's other settings.
 //
 // A setting that can never become valid is replaced by an empty setting named `refused`. The node
 // thereby records the invalid setting's write ID as received, and does not request it again.
@@ -61,6 +67,8 @@ public struct Signatories: Sendable {
     /// The cluster's recovery keys, oldest first; each entry is a public encryption key followed by
     /// a public signing key.
     public private(set) var recoveryKeys: [[UInt8]] = []
+    /// The purged tenants, none of whose other settings is kept.
+    public private(set) var purged: PurgeOrders = PurgeOrders()
     /// Each admin's latest version of each setting, indexed by the setting's name and then by the
     /// admin key.
     private var kept: [[UInt8]: [[UInt8]: Register]] = [:]
@@ -68,6 +76,14 @@ public struct Signatories: Sendable {
     ///
     /// The unsigned settings are listed under the empty key.
     private var dependents: [[UInt8]: Set<[UInt8]>] = [:]
+    /// The names of the settings whose signer must change together with the list of admin keys.
+    private var signerSensitive: Set<[UInt8]> = []
+    /// The keys that have a setting in `kept`.
+    private var patrons: Set<[UInt8]> = []
+    /// Names that have the right value in `believed`, but whose signer and whose entry in
+    /// `dependents` may date from before the last retirement.
+    private var unreviewed: [[UInt8]] = []
+    private var signUps: SignUpRights = SignUpRights()
     private var secret: Register?
     /// The names of the settings whose effective value has changed since the last call of
     /// `takeChanged`.
@@ -89,6 +105,16 @@ public struct Signatories: Sendable {
     package mutating func takeChanged() -> Set<[UInt8]> {
         defer { changed = [] }
         return changed
+    }
+
+    /// Reviews the next batch of the settings that a retirement has left for later.
+    ///
+    /// - Returns: whether `takeChanged` would return a name.
+    @discardableResult
+    package mutating func review() -> Bool {
+        for name in unreviewed.suffix(Limits.reviewedSettingsCount) { believe(name) }
+        unreviewed.removeLast(min(unreviewed.count, Limits.reviewedSettingsCount))
+        return !changed.isEmpty
     }
 
     /// Checks whether a setting is permanently invalid, and so must not be stored.
@@ -147,7 +173,10 @@ public struct Signatories: Sendable {
             let patron = register.patron
             if patron.isEmpty || roster.admins.contains(patron) { return nil }
             if register.name == Setting.votersName, register.seal == roster.charter { return nil }
-            return roster.retired.contains(patron) ? .retired : .stranger
+            if roster.retired.contains(patron) { return .retired }
+            let isTaken: Bool = roster.admins.contains { kept[register.name]?[$0] != nil }
+            let isAllowed: Bool = SignUpRights.allows(register, in: self, hasAdminsVersion: isTaken)
+            return isAllowed ? nil : .stranger
         }
     }
 
@@ -157,8 +186,9 @@ public struct Signatories: Sendable {
     @discardableResult
     public mutating func keep(_ register: Register) -> Bool {
         guard shelve(register) else { return false }
+        if register.name.starts(with: PurgeOrders.namePrefix) { removePurgedSettings() }
         guard !register.isOfFounding else {
-            believeAnew()
+            believeAnew(after: [register])
             return true
         }
         let before = believed[register.name]
@@ -184,8 +214,12 @@ public struct Signatories: Sendable {
                 taken.append(register)
             }
         }
+        if taken.contains(where: { $0.name.starts(with: PurgeOrders.namePrefix) }) {
+            removePurgedSettings()
+            taken.removeAll { kept[$0.name] == nil }
+        }
         if roster == nil || taken.contains(where: \.isOfFounding) {
-            believeAnew()
+            believeAnew(after: taken)
         } else {
             for register in taken { believe(register.name) }
         }
@@ -201,6 +235,7 @@ public struct Signatories: Sendable {
     /// settings change nothing, and must not be reported as forged.
     public func isNews(_ register: Register) -> Bool {
         if register.standing == .roster { return !roots.contains(register.author) }
+        if purged.purgedOwner(ofSetting: register.name) != nil { return false }
         guard let now = believed[register.name] else { return true }
         return register.wins(over: now) && !register.says(as: now)
     }
@@ -211,6 +246,9 @@ public struct Signatories: Sendable {
     /// Until the node knows which key created the cluster, `hasOthers` tells it whether there may
     /// be several admin keys.
     public func filed(_ register: Register, hasOthers: Bool) -> Register {
+        if let tenant = PurgeOrders.tenant(orderedBy: register.name) {
+            return PurgeOrders.order(for: tenant)
+        }
         guard register.standing == .setting || register.standing == .roster else { return register }
         guard let founder else { return hasOthers ? register.filed : register }
         let patron = register.patron
@@ -228,10 +266,10 @@ public struct Signatories: Sendable {
         atMost count: Int
     ) -> (batch: [(register: Register, generation: UInt64)], remainingCount: Int) {
         let signed: Set<[UInt8]> = dependents[admin] ?? []
-        let unsigned: [[UInt8]] = (dependents[[]] ?? []).filter {
-            generationToSignAgain($0, without: admin) != nil
+        let others: [[UInt8]] = (dependents[[]] ?? []).union(unreviewed).filter {
+            !signed.contains($0) && generationToSignAgain($0, without: admin) != nil
         }
-        let names: [[UInt8]] = Array((unsigned + signed.prefix(count)).prefix(count))
+        let names: [[UInt8]] = Array((others + signed.prefix(count)).prefix(count))
         var batch: [(register: Register, generation: UInt64)] = []
         for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
             if let register = believed[name],
@@ -240,7 +278,7 @@ public struct Signatories: Sendable {
                 batch.append((register, generation))
             }
         }
-        return (batch, unsigned.count + signed.count - names.count)
+        return (batch, others.count + signed.count - names.count)
     }
 
     /// Returns the version number (generation) under which a setting must be signed again to stay
@@ -272,19 +310,63 @@ public struct Signatories: Sendable {
     public var roots: [[UInt8]] { recoveryKeys.map { Array($0.suffix(32)) } }
 
     private mutating func shelve(_ register: Register) -> Bool {
-        guard register != .refused else { return false }
-        if register.standing == .secret, secret == nil { secret = register }
+        guard register != .refused, purged.purgedOwner(ofSetting: register.name) == nil else {
+            return false
+        }
+        // Only the name counts: refusing an order would revive a tenant without its records.
+        if let tenant = PurgeOrders.tenant(orderedBy: register.name) {
+            kept[register.name] = [[]: PurgeOrders.order(for: tenant)]
+            return purged.insert(tenant)
+        }
+        switch register.setting {
+        case .clusterSecret?:
+            if secret == nil { secret = register }
+            signerSensitive.insert(register.name)
+        // A deploy key's setting is copied, with its signature, into the settings that it signs.
+        case .recovery?, .signers?, .voters?, .key(_, _, _, _, .some)?:
+            signerSensitive.insert(register.name)
+        default: break
+        }
         let patron = register.patron
         if let old = kept[register.name]?[patron], !register.wins(over: old) { return false }
         kept[register.name, default: [:]][patron] = register
+        patrons.insert(patron)
         return true
+    }
+
+    private mutating func removePurgedSettings() {
+        let names: [[UInt8]] = kept.keys.filter { purged.purgedOwner(ofSetting: $0) != nil }
+        for name in names { kept[name] = nil }
+        for name in names { believe(name) }
     }
 
     private func best(of name: [UInt8]) -> Register? {
         kept[name]?.values.filter { doubts($0) == nil }.max { $1.wins(over: $0) }
     }
 
-    private mutating func believeAnew() {
+    /// Applies newly stored settings that may have changed the list of admin keys.
+    private mutating func believeAnew(after taken: [Register]) {
+        let before: Set<[UInt8]> = Set(roster?.admins ?? [])
+        chooseRoster()
+        let after: Set<[UInt8]> = Set(roster?.admins ?? [])
+        let retired: Set<[UInt8]> = before.subtracting(after)
+        // `dependents` covers the loss of one key, and only once every setting has been reviewed.
+        guard !before.isEmpty, patrons.isDisjoint(with: after.subtracting(before)),
+            retired.count <= (unreviewed.isEmpty ? 1 : 0)
+        else {
+            unreviewed = []
+            for name in kept.keys { believe(name) }
+            return
+        }
+        for name in signerSensitive { believe(name) }
+        for register in taken { believe(register.name) }
+        guard let admin = retired.first else { return }
+        for name in dependents[admin] ?? [] { believe(name) }
+        unreviewed = Array(kept.keys)
+        review()
+    }
+
+    private mutating func chooseRoster() {
         if let secret, case .clusterSecret(_, let others)? = secret.setting {
             let first = Roster(founder: secret.author, admins: [secret.author] + others)
             (roster, rosterRegister, recoveryKeys) = (first, nil, [])
@@ -300,7 +382,6 @@ public struct Signatories: Sendable {
                 (roster, rosterRegister) = (named, signed)
             }
         }
-        for name in kept.keys { believe(name) }
     }
 
     private mutating func believe(_ name: [UInt8]) {
@@ -314,6 +395,16 @@ public struct Signatories: Sendable {
         if let patron = now?.patron, generationToSignAgain(name, without: patron) != nil {
             dependents[patron, default: []].insert(name)
         }
+        if let roster {
+            for (patron, version) in kept[name] ?? [:]
+            where !patron.isEmpty && !roster.admins.contains(patron)
+                && !roster.retired.contains(patron)
+            {
+                signUps.note(version)
+            }
+        }
+        guard now?.value != before?.value, let register = now ?? before else { return }
+        for other in signUps.affected(by: register) { believe(other) }
     }
 }
 
@@ -344,7 +435,9 @@ extension Register {
 
     /// Whether this setting holds the cluster secret, a recovery key or the list of admin keys, all
     /// of which a restore writes anew.
-    public var isOfFounding: Bool { standing != .setting && standing != .unknown }
+    public var isOfFounding: Bool {
+        hasFoundingName && standing != .setting && standing != .unknown
+    }
 
     /// The admin key and signature that authorize this voter list; empty if no admin signed it or a
     /// list that it includes.

@@ -68,7 +68,7 @@ private struct Hearer {
 private func tenants(_ signatories: Signatories) -> Set<String> {
     Set(
         signatories.believed.values.compactMap { register -> String? in
-            guard case .tenant(_, let name, _)? = register.setting else { return nil }
+            guard case .tenant(_, let name, _, _)? = register.setting else { return nil }
             return register.final ? "ended \(name)" : name
         }
     )
@@ -163,6 +163,54 @@ private func tenants(_ signatories: Signatories) -> Set<String> {
         #expect(last.batch.isEmpty && last.remainingCount == 0)
         node.hear(said(.signers(both.retiring(leaked)), by: root, 2))
         #expect(tenants(node.signatories) == before && before == ["z", "ended gone", "later"])
+    }
+
+    /// Three admins, of whom `old` has signed many tenants and `heir` has signed them again.
+    private func handedOver(from old: [UInt8]) -> (node: Hearer, roster: Roster) {
+        let roster: Roster = both.adding(stranger)
+        var node: Hearer = Hearer([said(.signers(roster), by: root)])
+        let right: DeployRight? = DeployRight(publicKey: key(7), functions: ["check"])
+        let deployKey: Setting =
+            .key(TenantID(raw: 1), name: "ci", hash: key(7), scopes: .deploy, deploys: right)
+        let ids: ClosedRange<UInt64> = 1...UInt64(2 * Cluster.Limits.reviewedSettingsCount)
+        for setting in ids.map({ tenant($0, "t\($0)") }) + [deployKey] {
+            node.hear(said(setting, by: old))
+            node.hear(said(setting, by: heir))
+        }
+        node.hear(said(tenant(1, "evil"), by: old, 2))
+        _ = node.signatories.takeChanged()
+        node.hear(said(.signers(roster.retiring(old)), by: root, 2))
+        return (node, roster.retiring(old))
+    }
+
+    @Test(
+        "a retirement changes values and deploy keys at once, and other signatures in batches",
+        arguments: [leaked, stranger]
+    )
+    func batches(old: [UInt8]) {
+        var node: Hearer = handedOver(from: old).node
+        let expected: Signatories = node.restarted
+        let count: Int = 2 * Cluster.Limits.reviewedSettingsCount
+        #expect(node.signatories.takeChanged().count <= count / 2 + 3)
+        #expect(tenants(node.signatories) == tenants(expected) && tenants(expected).contains("t1"))
+        let keys: [Register] = node.signatories.believed.values.filter {
+            $0.name.starts(with: "key/".utf8)
+        }
+        #expect(keys.map(\.author) == [heir])
+        for _ in 0..<3 {
+            let resting = node.signatories.resting(on: heir, atMost: 10)
+            #expect(resting.batch.count == 10 && resting.remainingCount == count + 1 - 10)
+            node.signatories.review()
+        }
+        #expect(node.signatories.believed == expected.believed)
+    }
+
+    @Test("a second retirement during the batches takes effect at once")
+    func secondRetirement() {
+        var (node, roster) = handedOver(from: leaked)
+        roster = roster.retiring(heir)
+        node.hear(said(.signers(roster), by: root, 3))
+        #expect(tenants(node.signatories).isEmpty)
     }
 
     @Test("one admin's registers lie under their own names, and no peer says a name of a disk")

@@ -12,11 +12,11 @@ extension AdminService {
     package func keysExpiring(after: UInt64) -> [(tenant: String, name: String, millis: UInt64)] {
         let end: UInt64 = now().wallMillis + Limits.expiryWarningMillis
         var found: [(tenant: String, name: String, millis: UInt64)] = []
-        for key in catalog.keys(where: { !$0.isRevoked && $0.limits.expiresMillis != nil }) {
+        for key in catalog.expiringKeys {
             guard let expiry = key.limits.expiresMillis, expiry > after, expiry < end,
-                let tenant = catalog.tenant(key.tenant), !tenant.isDeleted
+                let tenant = catalog.ownerName(of: key)
             else { continue }
-            found.append((String(decoding: tenant.name, as: UTF8.self), key.name, expiry))
+            found.append((tenant, key.name, expiry))
         }
         return found
     }

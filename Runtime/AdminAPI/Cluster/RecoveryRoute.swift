@@ -47,7 +47,8 @@ extension AdminService {
             json.beginArray()
             for key in sleeping {
                 json.beginObject()
-                json.field("tenant", catalog.tenant(key.tenant).map { text($0.name) })
+                let owner: String? = catalog.tenant(key.tenant).map { text($0.name) }
+                json.field("tenant", owner ?? catalog.ownerName(of: key))
                 json.field("name", key.name)
                 json.key("scopes")
                 json.beginArray()

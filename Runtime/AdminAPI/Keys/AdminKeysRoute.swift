@@ -64,7 +64,11 @@ extension AdminService {
 
     private func knownAdmin(_ id: String) throws(Refused) -> KnownAdmin {
         guard let key = knownAdmins.first(where: { $0.id == id }) else {
-            throw Refused(.notFound, "Unknown key; `quell admin-key list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown key; `quell admin-key list` shows them.",
+                code: .unknownKey
+            )
         }
         return key
     }
@@ -105,7 +109,7 @@ extension AdminService {
         }
         let text =
             switch register.setting {
-            case .tenant(_, let name, _)?: "tenant \(name)"
+            case .tenant(_, let name, _, _)?: "tenant \(name)"
             case .stream(let id, _, let name, let kind)?:
                 "stream \(name) of \(tenant(id)): \(kind.name)"
             case .topic(let id, _, _, let name)?: "topic \(name) of \(tenant(id))"
@@ -114,6 +118,7 @@ extension AdminService {
             case .key(let id, let name, _, let scopes, _)?:
                 "key \(name) of \(tenant(id)): \(scopes.words.joined(separator: ","))"
             case .secret(let id, let name, _)?: "secret \(name) of \(tenant(id))"
+            case .signUpKey(_, _, let name)?: "settings of the sign-up key \(name)"
             case .deployer(let key, _)?: "deployer \(hexText(key))"
             default: register.printableName
             }

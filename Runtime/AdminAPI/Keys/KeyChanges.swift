@@ -14,12 +14,25 @@ import Suppression
 import Token
 import Wire
 
+/// A key with which a request signs settings.
+protocol SettingAuthor {
+    var signer: SettingSigner { get }
+    /// Nil unless the key was retired or revoked.
+    func refusal(in catalog: Catalog) -> Refused?
+}
+
+extension AdminKey: SettingAuthor {
+    func refusal(in catalog: Catalog) -> Refused? {
+        catalog.isAdmin(self) ? nil : Refused.retiredAdmin
+    }
+}
+
 /// A key change that waits until this node has all acknowledged settings.
 struct PendingKeyChange {
     let sinceNanos: UInt64
     let deadline: Deadline
     let exchange: Exchange
-    let admin: AdminKey
+    let author: any SettingAuthor
     /// A conflict may go by itself within a moment, and is tried again.
     let isPatient: Bool
     /// Runs if the change is refused in the end.
@@ -54,7 +67,7 @@ extension AdminService {
                 "No majority of the voters responded; nothing was changed."
             )
         }
-        guard catalog.isAdmin(one.admin) else { return .retiredAdmin }
+        if let refusal = one.author.refusal(in: catalog) { return refusal }
         do {
             try one.attempt(self)
             return nil
@@ -68,7 +81,7 @@ extension AdminService {
     /// `attempt` ends in a write that answers the exchange, or throws.
     func whenFresh(
         _ exchange: Exchange,
-        by admin: AdminKey,
+        by author: any SettingAuthor,
         isPatient: Bool = false,
         undo: @escaping (AdminService) -> Void = { _ in },
         attempt: @escaping (AdminService) throws -> Void
@@ -81,7 +94,7 @@ extension AdminService {
                 sinceNanos: Clock.bootNanoseconds(),
                 deadline: Deadline(after: Limits.keyChangeNanos, from: now().running),
                 exchange: exchange,
-                admin: admin,
+                author: author,
                 isPatient: isPatient,
                 undo: undo,
                 attempt: attempt

@@ -1,30 +1,18 @@
-// Carries out the steps by which only one request names the next recovery key.
-//
-// Cluster's RecoveryClaim.swift explains them and decides. A request that fails withdraws its
-// claim, so that it does not hold up the next one.
+// Lets only one request name the next recovery key, by the steps in Claims.swift.
 
 import Cluster
 import EventLoop
 import NodeAPI
 import NodeCatalog
-import NodeConfig
 import Servers
 import Suppression
 import Token
 import Wire
 
-/// A request for a new recovery key that has written its claim.
-struct RecoveryKeyRequest {
-    let claim: RecoveryClaim
-    /// The current recovery key's signature of the new one; nil for the cluster's first.
-    let signature: [UInt8]?
-    let admin: AdminKey
-    let reply: AdminAnswer
-    let claimedNanos: UInt64
-}
-
 extension AdminService {
-    /// Writes the claim; `claimAcknowledged` or `withdraw` follows.
+    /// Names the next recovery key, unless another request does.
+    ///
+    /// `signature` is the current recovery key's of the new one; nil for the cluster's first.
     func claim(
         _ key: [UInt8],
         after: [UInt8],
@@ -33,57 +21,22 @@ extension AdminService {
         _ exchange: Exchange,
         _ reply: AdminAnswer
     ) throws {
-        let claim = RecoveryClaim(
+        let own = RecoveryClaim(
             id: .random(in: .min ... .max),
             after: after,
             key: key,
             node: cluster.origin.node,
-            millis: min(now().wallMillis, Cluster.Limits.keyMillisEnd - 1)
+            millis: claimMillis
         )
-        claimingRequests[exchange] = RecoveryKeyRequest(
-            claim: claim,
-            signature: signature,
-            admin: admin,
-            reply: reply,
-            claimedNanos: now().bootNanos
-        )
-        do {
-            _ = try set([(.recoveryClaim(claim), final: false)], by: admin, exchange, reply)
-        } catch {
-            claimingRequests[exchange] = nil
-            throw error
+        let valid: UInt64 = RecoveryClaim.validNanos
+        try writeClaim(.recoveryClaim(own), validNanos: valid, by: admin, exchange) { service in
+            try service.refuseContested(own)
+            let register = try service.naming(key, signature, by: admin)
+            _ = try service.write([register], exchange, reply)
         }
     }
 
-    /// A majority has the claim, so every later request sees it.
-    func claimAcknowledged(_ request: RecoveryKeyRequest, _ exchange: Exchange) {
-        do throws(Refused) {
-            _ = try whenFresh(
-                exchange,
-                by: request.admin,
-                undo: { $0.withdraw(request) },
-                attempt: { try $0.nameUnlessContested(request, exchange) }
-            )
-        } catch {
-            withdraw(request)
-            listener.complete(exchange) { $0.refuse(error) }
-        }
-    }
-
-    /// Tells the other requests that this one will not name a key.
-    func withdraw(_ request: RecoveryKeyRequest) {
-        do {
-            let setting = Setting.recoveryClaim(request.claim)
-            let registers = try signed([(setting, final: true)], by: request.admin.signer)
-            store.write(registers, answering: nil)
-        } catch { log.warning("a failed request for a recovery key blocks others for 60 s", error) }
-    }
-
-    private func nameUnlessContested(_ request: RecoveryKeyRequest, _ exchange: Exchange) throws {
-        let own: RecoveryClaim = request.claim
-        guard now().bootNanos < request.claimedNanos + RecoveryClaim.validNanos else {
-            throw Refused(.unavailable, "The request took too long; nothing was changed.")
-        }
+    private func refuseContested(_ own: RecoveryClaim) throws {
         let isOpen: Bool = (signatories.roots.last ?? signatories.founder) == own.after
         if let used = signatories.recoveryKeys.last, !isOpen, used != own.key {
             throw Refused(.conflict, AdminService.rivalry(with: used, "was added"))
@@ -99,9 +52,7 @@ extension AdminService {
                     + "\(cluster.name(of: rival.node)); nothing was changed. Make sure that this "
                     + "node is connected or evicted, and try again in a minute."
             )
-        default:
-            let register = try naming(own.key, request.signature, by: request.admin)
-            _ = try write([register], exchange, request.reply)
+        default: break
         }
     }
 
@@ -112,12 +63,6 @@ extension AdminService {
             }
             return claim
         }
-    }
-
-    /// A node that is unknown or gone adds no setting to this cluster any more.
-    private func hasAllWrites(of node: NodeID) -> Bool {
-        guard let peer = cluster.repairPeers.first(where: { $0.node == node }) else { return true }
-        return peer.isLinked && peer.lacking == 0
     }
 
     private static func rivalry(with key: [UInt8], _ verb: String) -> String {

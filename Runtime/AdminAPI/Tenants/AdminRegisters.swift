@@ -29,6 +29,8 @@ extension AdminService {
     func endTenant(_ request: ItemRequest) throws -> Disposition {
         let tenant = try tenant(named: parameter(request.call, "tenant"), orDeleted: true)
         let erases: Bool = try asksForErasure(request.call)
+        // An outdated node would miss versions to ban, or remove a function that was replaced.
+        if erases, !request.isCurrent { return try repeatWithLease(request) }
         return try delete(
             setting(of: tenant),
             named: text(tenant.name),
@@ -42,6 +44,7 @@ extension AdminService {
         let body: JSONValue = try request.call.json()
         let name = try body.required("name")
         let id = try named { () throws(AddressError) in try Names.tenantID(name) }
+        try refusePurged(id)
         if try body.flag("restore") {
             _ = try tenant(named: name, orDeleted: true)
         } else if state(of: TenantItem(id)) == .restorable {
@@ -52,17 +55,21 @@ extension AdminService {
                     + "`quell tenant restore \(name)`."
             )
         }
+        let starter: (isOn: Bool, warning: String?) = body.formerlyIgnoredFlag("starter")
         func fields(_ json: inout JSONWriter) {
             json.field("name", name)
             json.field("id", hexText(id.raw))
+            if let warning = starter.warning { json.field("warning", warning) }
         }
         let known: KnownTenant? = catalog.tenant(id)
-        let needsRoom: Bool = known == nil || state(of: TenantItem(id)) == .restorable
-        guard !needsRoom || catalog.tenantsCount(.active) < tenantsLimit else {
-            throw Refused(
-                .conflict,
-                "A cluster can have at most \(tenantsLimit) tenants; delete one that is unused."
-            )
+        if known == nil || state(of: TenantItem(id)) == .restorable { try requireRoomForTenant() }
+        // An admin's tenant would replace one that a sign-up key creates at the same time.
+        if known == nil, !request.isCurrent, !signUpKeys.isEmpty {
+            var again: ItemRequest = request
+            again.isCurrent = true
+            return try claimTenant(id, by: request.admin, request.exchange) { [again] service in
+                _ = try service.addTenant(again)
+            }
         }
         let own: Setting
         let keys: [(Setting, final: Bool)]
@@ -70,16 +77,33 @@ extension AdminService {
             try refuseOther(text(known.name) == name, "tenant")
             (own, keys) = (try setting(of: known), linkKeys(of: id))
         } else {
-            let secret = try clusterSecret()
-            let tenantName = Setting.tenant(id, name: name, sealedPepper: []).registerName
-            let pepper = secret.seal(secret.pepper(of: id), for: .pepper, register: tenantName)
-            own = .tenant(id, name: name, sealedPepper: pepper)
-            keys = [(freshLinkKey(of: id, secret), final: false)]
+            let made: (own: Setting, linkKey: Setting) = try newTenant(id, named: name)
+            (own, keys) = (made.own, [(made.linkKey, final: false)])
         }
-        guard try body.formerlyIgnoredFlag("starter") else {
-            return try add(own, with: keys, request, fields: fields)
-        }
+        guard starter.isOn else { return try add(own, with: keys, request, fields: fields) }
         return try addStarter(id, own, linkKeys: keys, request, fields: fields)
+    }
+
+    func requireRoomForTenant() throws(Refused) {
+        guard catalog.tenantsCount(.active) < tenantsLimit else {
+            throw Refused(
+                .conflict,
+                "A cluster can have at most \(tenantsLimit) tenants; delete one that is unused."
+            )
+        }
+    }
+
+    /// The setting that creates a tenant, and its first link key.
+    func newTenant(
+        _ id: TenantID,
+        named name: String,
+        creator: [UInt8] = []
+    ) throws -> (own: Setting, linkKey: Setting) {
+        let secret = try clusterSecret()
+        let tenantName = Setting.tenant(id, name: name, sealedPepper: []).registerName
+        let pepper = secret.seal(secret.pepper(of: id), for: .pepper, register: tenantName)
+        let own: Setting = .tenant(id, name: name, sealedPepper: pepper, creator: creator)
+        return (own, freshLinkKey(of: id, secret))
     }
 
     func streams(_ call: Call, into answer: inout HTTPAnswer) throws {
@@ -127,7 +151,7 @@ extension AdminService {
             }
         }
         let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
-        let makesEssential: Bool = try body.formerlyIgnoredFlag("essential")
+        let (makesEssential, warning) = body.formerlyIgnoredFlag("essential")
         // Only `POST /v1/essential` removes the setting, which exposes password resets.
         let isEssential: Bool = makesEssential || tenant.settings.essentialStreams.contains(id)
         var more: [(Setting, final: Bool)] = []
@@ -137,7 +161,7 @@ extension AdminService {
             wanted.streamClass = streamClass
             wanted.format = catalog.format
             let values: [TenantValue] =
-                try TenantValue.Kind.essential.setting.outcome(of: wanted).values
+                try TenantValue.Kind.streamFlag(.essential).setting.outcome(of: wanted).values
             more = values.map { (.tenantValue(tenant.id, $0), final: false) }
         }
         return try add(setting, with: more, request) { json in
@@ -148,6 +172,8 @@ extension AdminService {
             if body["essential"] != nil { json.field("essential", isEssential) }
             if isEssential, body["essential"]?.bool == false {
                 json.field("warning", "The stream stays essential; use POST /v1/essential.")
+            } else if let warning {
+                json.field("warning", warning)
             }
         }
     }
@@ -200,17 +226,21 @@ extension AdminService {
         let stream = try stream(named: parameter(request.call, "stream"), of: tenant)
         let name = try parameter(request.call, "topic")
         guard let topic = stream.topics.find(Array(name.utf8).span) else {
-            throw Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown topic of this stream; `quell topic list` shows them.",
+                code: .unknownTopic
+            )
         }
         return try delete(.topic(tenant.id, stream.id, topic.id, name: name), named: name, request)
     }
 
     func keys(_ call: Call, into answer: inout HTTPAnswer) throws {
         // An admin can revoke keys before a restoration makes them work again.
-        let tenant = try tenant(named: parameter(call, "tenant"), orDeleted: true)
-        let keys = catalog.keys(of: tenant.id)
+        let tenantName: String = try parameter(call, "tenant")
+        let keys = catalog.keys(of: try keyOwner(named: tenantName, orDeleted: true))
         list("keys", keys, into: &answer) { key, json in
-            json.field("tenant", text(tenant.name))
+            json.field("tenant", tenantName)
             json.field("name", key.name)
             json.scopes(key.scopes)
             if let right = key.deploys { json.strings("functions", right.functions) }
@@ -227,11 +257,11 @@ extension AdminService {
         by admin: AdminKey,
         _ exchange: Exchange
     ) throws -> Disposition {
-        let tenant = try tenant(named: parameter(call, "tenant"), orDeleted: true)
+        let owner: TenantID = try keyOwner(named: parameter(call, "tenant"), orDeleted: true)
         let name = try parameter(call, "name")
-        let setting = Setting.key(tenant.id, name: name, hash: [], scopes: [])
+        let setting = Setting.key(owner, name: name, hash: [], scopes: [])
         guard catalog.registers[setting.registerName] != nil else {
-            throw Refused(.notFound, "Unknown key; `quell key list` shows them.")
+            throw Refused(.notFound, "Unknown key; `quell key list` shows them.", code: .unknownKey)
         }
         return try finish(setting.registerName, by: admin, exchange, deleted(name))
     }
@@ -242,7 +272,8 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let body = try call.json()
-        let tenant = try tenant(named: body.required("tenant"))
+        let tenantName: String = try body.required("tenant")
+        let owner: TenantID = try keyOwner(named: tenantName)
         let name = try body.required("name")
         try named { () throws(AddressError) in try Names.validate(name) }
         let words = body["scopes"]?.array?.compactMap(\.string) ?? []
@@ -257,10 +288,11 @@ extension AdminService {
         if !scopes.isDisjoint(with: [.webhook, .resubscribe]) {
             try catalog.require(.narrowScopes)
         }
+        try checkPlatformScopes(scopes, of: owner)
         let key = ApiKey.random()
-        let right = try deployRight(of: key, tenant, scopes, body)
+        let right = try deployRight(of: key, tenantName, scopes, body)
         let setting = Setting.key(
-            tenant.id,
+            owner,
             name: name,
             hash: key.hash,
             scopes: scopes,
@@ -271,9 +303,11 @@ extension AdminService {
         var settings: [(Setting, final: Bool)] = [(setting, final: false)]
         if limits != KeyLimits() {
             try catalog.require(.keyLimits)
-            settings.insert((.keyLimits(tenant.id, name: name, limits), final: false), at: 0)
+            settings.insert((.keyLimits(owner, name: name, limits), final: false), at: 0)
         }
-        if let known = catalog.key(of: tenant.id, named: name) {
+        let inherited: [UInt8]? = try creator(replacedBy: body, scopes)
+        if let known = catalog.key(of: owner, named: name) {
+            let signing: SignUpKeyRow? = scopes == .signUp ? signUpKey(named: name) : nil
             let unsaid = unsaidKeys.answer(setting.registerName)
             let (old, new) = (known.limits.expiresMillis ?? 0, limits.expiresMillis ?? 0)
             let isSame =
@@ -281,18 +315,25 @@ extension AdminService {
                 && known.deploys?.isForAllTenants == right?.isForAllTenants
                 && !known.isRevoked && known.limits.rate == limits.rate
                 && max(old, new) - min(old, new) <= Limits.repeatedExpiryMillis
+                && signing?.inherited == inherited
             guard let unsaid, isSame else {
                 throw Refused(
                     .conflict,
                     "A key with this name exists or existed; choose another name."
                 )
             }
+            if let signing { settings.insert((signing.setting, final: false), at: 0) }
             return try confirm(settings.map(\.0.registerName), by: admin, exchange, unsaid)
+        }
+        if scopes == .signUp {
+            let own: [UInt8] = key.signer.publicKey
+            let signing: Setting = .signUpKey(publicKey: own, creator: inherited ?? own, name: name)
+            settings.insert((signing, final: false), at: 0)
         }
         var reply: [UInt8] = []
         reply.appendJSON { json in
             json.beginObject()
-            json.field("tenant", text(tenant.name))
+            json.field("tenant", tenantName)
             json.field("name", name)
             json.field("key", key.text)
             json.scopes(scopes)
@@ -307,7 +348,7 @@ extension AdminService {
     /// What a key of scope `deploy` may change; nil for every other one.
     private func deployRight(
         of key: ApiKey,
-        _ tenant: KnownTenant,
+        _ tenantName: String,
         _ scopes: KeyScopes,
         _ body: JSONValue
     ) throws -> DeployRight? {
@@ -330,7 +371,7 @@ extension AdminService {
                 "The scope deploy cannot be combined with other scopes; create two keys."
             )
         }
-        let prefix: String = text(tenant.name) + "/"
+        let prefix: String = tenantName + "/"
         let isNew: Bool = isForAll || functions.contains { $0.hasPrefix(prefix) }
         if isNew { try catalog.require(.rules) }
         let areNames = functions.allSatisfy { whole in
@@ -349,7 +390,7 @@ extension AdminService {
             )
         }
         if catalog.has(.rules) {
-            right.tenant = text(tenant.name)
+            right.tenant = tenantName
             right.isForAllTenants = isForAll
         }
         return right
@@ -362,7 +403,13 @@ extension AdminService {
     /// - Parameter orDeleted: to delete it once more, as the first time no majority may have heard.
     func tenant(named name: String, orDeleted: Bool = false) throws -> KnownTenant {
         guard let found = catalog.tenant(named: Array(name.utf8)), orDeleted || !found.isDeleted
-        else { throw Refused(.notFound, "Unknown tenant; `quell tenant list` shows them.") }
+        else {
+            throw Refused(
+                .notFound,
+                "Unknown tenant; `quell tenant list` shows them.",
+                code: .unknownTenant
+            )
+        }
         return found
     }
 
@@ -378,7 +425,11 @@ extension AdminService {
     ) throws -> KnownStream {
         guard let found = tenant.streams.find(Array(name.utf8).span), orDeleted || !found.isDeleted
         else {
-            throw Refused(.notFound, "Unknown stream; `quell stream list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown stream; `quell stream list` shows them.",
+                code: .unknownStream
+            )
         }
         return found
     }
@@ -455,13 +506,10 @@ extension AdminService {
 
 extension JSONValue {
     /// A flag whose member release 0.5.0 ignored, so programs may send any value in it.
-    ///
-    /// - Throws: 400 for a value such as `"true"`, whose sender would not get what it asked for.
-    fileprivate func formerlyIgnoredFlag(_ name: String) throws -> Bool {
-        guard let member = self[name] else { return false }
-        let word: String = (member.string ?? member.text).lowercased()
-        guard ["true", "t", "yes", "y", "on", "1"].contains(word) else { return false }
-        return try flag(name)
+    fileprivate func formerlyIgnoredFlag(_ name: String) -> (isOn: Bool, warning: String?) {
+        guard let member = self[name], !member.isNull else { return (false, nil) }
+        if let flag = member.bool { return (flag, nil) }
+        return (false, "`\(name)` was ignored, because it is neither true nor false.")
     }
 }
 

@@ -22,10 +22,16 @@ extension AdminService {
 
     private func writeLimits(_ body: JSONValue, by admin: AdminKey, _ exchange: Exchange) throws {
         let tenantName: String = try body.required("tenant")
-        let tenant: KnownTenant = try tenant(named: tenantName)
+        let owner: TenantID = try keyOwner(named: tenantName)
         let name: String = try body.required("name")
-        guard let key = catalog.key(of: tenant.id, named: name)
-        else { throw Refused(.notFound, "Unknown key; `quell key list` shows them.") }
+        guard let key = catalog.key(of: owner, named: name)
+        else {
+            throw Refused(
+                .notFound,
+                "Unknown key; `quell key list` shows them.",
+                code: .unknownKey
+            )
+        }
         guard !key.isRevoked else { throw Refused(.conflict, "This key was revoked.") }
         let limits: KeyLimits = try keyLimits(in: body, changing: key.limits)
         let reply = AdminAnswer.object { json in
@@ -33,7 +39,7 @@ extension AdminService {
             json.field("name", name)
             json.limits(limits)
         }
-        let setting = Setting.keyLimits(tenant.id, name: name, limits)
+        let setting = Setting.keyLimits(owner, name: name, limits)
         _ = try set([(setting, final: false)], by: admin, exchange, reply)
     }
 

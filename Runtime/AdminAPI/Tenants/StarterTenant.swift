@@ -14,7 +14,28 @@ import Token
 import Wire
 
 extension AdminService {
-    private static let starterKeyName: String = "app"
+    /// A tenant's first streams and API key, and the response that shows the key.
+    func starter(
+        for id: TenantID,
+        fields: (inout JSONWriter) -> Void
+    ) throws -> (settings: [Setting], reply: [UInt8]) {
+        let key: ApiKey = ApiKey.random()
+        let marketing: StreamID = try Names.streamID(of: id, Starter.marketing)
+        let transactional: StreamID = try Names.streamID(of: id, Starter.transactional)
+        var reply: [UInt8] = []
+        reply.appendJSON { json in
+            json.beginObject()
+            fields(&json)
+            json.strings("streams", [Starter.marketing, Starter.transactional])
+            json.field("key_name", Starter.keyName)
+            json.field("key", key.text)
+            json.strings("scopes", Starter.scopes.words)
+            json.endObject()
+        }
+        let settings: [Setting] =
+            Starter.settings(of: id, streams: (marketing, transactional), keyHash: key.hash)
+        return (settings, reply)
+    }
 
     /// Writes a tenant together with its first streams and API key.
     ///
@@ -28,45 +49,27 @@ extension AdminService {
         fields: (inout JSONWriter) -> Void
     ) throws -> Disposition {
         try catalog.require(.essentialStreams)
-        let keyName: String = AdminService.starterKeyName
-        let key: ApiKey = ApiKey.random()
-        let scopes: KeyScopes = [.check, .link]
-        let marketing: StreamID = try Names.streamID(of: id, "marketing")
-        let transactional: StreamID = try Names.streamID(of: id, "transactional")
-        let parts: [Setting] = [
-            .stream(id, marketing, name: "marketing", streamClass: .marketing),
-            .stream(id, transactional, name: "transactional", streamClass: .transactional),
-            .tenantValue(id, .essential(transactional, isOn: true)),
-            .key(id, name: keyName, hash: key.hash, scopes: scopes),
-        ]
+        let (parts, reply) = try starter(for: id, fields: fields)
         var settings: [(Setting, final: Bool)] = [(own, final: false)]
         settings += linkKeys
         for part in parts { settings.append((part, final: false)) }
 
         let isPresent: Bool = state(of: TenantItem(id)) == .present
-        let knownKey: KnownKey? = catalog.key(of: id, named: keyName)
+        let knownKey: KnownKey? = catalog.key(of: id, named: Starter.keyName)
         // The first attempt got a 503, so its caller has not seen the key yet.
         if isPresent, knownKey?.isRevoked == false, let unsaid = unsaidKeys.answer(own.registerName)
         {
             let names: [[UInt8]] = settings.map { $0.0.registerName }
             return try confirm(names, by: request.admin, request.exchange, unsaid)
         }
-        guard isPresent, knownKey == nil, catalog.tenant(id)?.streams.all.isEmpty ?? true else {
+        guard isPresent, knownKey == nil, catalog.tenant(id)?.streams.all.isEmpty ?? true,
+            signatories.creator(of: id) == nil
+        else {
             throw Refused(
                 .conflict,
                 "A tenant with this name is already set up, or was deleted, so nothing was "
                     + "changed. Choose another name, or use `quell stream add` and `quell key add`."
             )
-        }
-        var reply: [UInt8] = []
-        reply.appendJSON { json in
-            json.beginObject()
-            fields(&json)
-            json.strings("streams", ["marketing", "transactional"])
-            json.field("key_name", keyName)
-            json.field("key", key.text)
-            json.strings("scopes", scopes.words)
-            json.endObject()
         }
         let answer: AdminAnswer = .key(reply, name: own.registerName)
         return try set(settings, by: request.admin, request.exchange, answer)

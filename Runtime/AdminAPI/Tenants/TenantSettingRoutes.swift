@@ -25,7 +25,7 @@ extension AdminService {
     func change(
         setting: any TenantSetting,
         _ call: Call,
-        by admin: AdminKey,
+        by author: any SettingAuthor,
         _ exchange: Exchange
     ) throws -> Disposition {
         let body: JSONValue = try call.json()
@@ -45,7 +45,7 @@ extension AdminService {
         let writes: [(Setting, final: Bool)] = values.map {
             (.tenantValue(tenant.id, $0), final: false)
         }
-        return try set(writes, by: admin, exchange, .json(Array(response.text.utf8)))
+        return try set(writes, signedBy: author.signer, exchange, .json(Array(response.text.utf8)))
     }
 
     private func scope(
@@ -58,7 +58,11 @@ extension AdminService {
         guard let topic, topic != "*" else { return Scope(stream: stream.id, topic: .any) }
         guard let found = stream.topics.find(Array(topic.utf8).span), orDeleted || !found.isDeleted
         else {
-            throw Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown topic of this stream; `quell topic list` shows them.",
+                code: .unknownTopic
+            )
         }
         return Scope(stream: stream.id, topic: found.id)
     }

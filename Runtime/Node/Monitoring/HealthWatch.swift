@@ -364,9 +364,10 @@ final class HealthWatch {
             let verb: String = key.millis > millis ? "expires" : "expired"
             let time: String = Timestamp.text(millis: key.millis)
             let problem: String = "API key \(key.name) of \(key.tenant) \(verb) at \(time)"
+            let tenant: String = key.tenant == "*" ? "'*'" : key.tenant
             let next: String =
                 "replace it, or extend it with "
-                + "`quell key set \(key.name) --tenant \(key.tenant) --expires 90d`"
+                + "`quell key set \(key.name) --tenant \(tenant) --expires 90d`"
             found.append(HealthFinding(.warning, "key_expiry", problem, next: next))
         }
         return found

@@ -56,10 +56,10 @@ extension NodeLoop {
         metrics.receiptsReceived.set(progress.receiptsReceived)
         metrics.listeners.droppedLines.set(live.requests.droppedCount)
         var expiries: [(tenant: String, key: String, seconds: UInt64)] = []
-        for key in catalog.keys(where: { !$0.isRevoked && $0.limits.expiresMillis != nil }) {
-            guard let tenant = catalog.tenant(key.tenant), !tenant.isDeleted else { continue }
+        for key in catalog.expiringKeys {
+            guard let tenant = catalog.ownerName(of: key) else { continue }
             let seconds: UInt64 = (key.limits.expiresMillis ?? 0) / 1_000
-            expiries.append((String(decoding: tenant.name, as: UTF8.self), key.name, seconds))
+            expiries.append((tenant, key.name, seconds))
         }
         metrics.listeners.keyExpiries.withLock { [expiries] in $0 = expiries }
         // In pages: the size, the resident part, and how much of that is backed by files (proc(5)).

@@ -29,7 +29,10 @@ extension NodeLoop {
                 } else if let doubt = signatories.doubts(register) {
                     if keyDesk.doubted.count < Limits.doubtedSettingsCount {
                         keyDesk.doubted.append((register, node, Clock.bootNanoseconds()))
-                    } else if signatories.isNews(register) {
+                    } else if signatories.creator(signingWith: register.author) == nil,
+                        signatories.isNews(register)
+                    {
+                        // A sign-up key's setting may only lack its tenant, from the same message.
                         refuse(register, doubt, from: node)
                     }
                 }

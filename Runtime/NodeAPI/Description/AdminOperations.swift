@@ -31,6 +31,8 @@ extension AdminRoute: DescribedRoutes {
         case .check, .suppressions, .suppress, .consent, .history: person(method)
         case .optOutTotals: .optOutTotals
         case .exportTenant: .exportTenant
+        case .purgeProgress: .purgeProgress
+        case .purgeTenant: .purgeTenant
         case .tenantCounts: .tenantCounts
         case .people: person(method)
         case .facts: .facts
@@ -120,6 +122,9 @@ extension AdminRoute: DescribedRoutes {
         case .functions, .publish, .activate, .rollback, .remove, .canary, .shadow, .promote, .ban,
             .probe, .deployers, .addDeployer, .endDeployer, .prefixes, .addPrefix, .endPrefix:
             rollout
+        case .grants: Operation.grants
+        case .addGrant: Operation.addGrant
+        case .endGrant: Operation.endGrant
         case .planFunction: Operation.planFunction.readOnly
         case .cacheLogs:
             Operation(
@@ -446,6 +451,7 @@ extension AdminRoute: DescribedRoutes {
                 ["name": .text, "id": .text],
                 optional: [
                     "streams": .list(.text), "key_name": .text, "key": .text, "scopes": .scopes,
+                    "warning": .text,
                 ]
             )
         case .endTenant:
@@ -508,6 +514,7 @@ extension AdminRoute: DescribedRoutes {
                     optional: [
                         "functions": .list(.text), "expires": Shape.time.orNull,
                         "rate_limit": Shape.rateLimit.orNull, "all_tenants": .flag,
+                        "replaces": .text,
                     ]
                 ),
                 .object(
@@ -704,29 +711,32 @@ extension Shape {
     private static let compared = object([
         "differences": count, "conflicts": count, "pushed": count, "pulled": count,
     ])
-    fileprivate static let status = object([
-        "name": text, "node_id": id, "epoch": id, "zone": text, "region": text,
-        "role": words(["voter", "learner", "edge"]), "holds": text, "ready": flag,
-        "cloned": flag, "evicted": flag,
-        "why": text.orNull,
-        "lease": object(["valid": flag, "staleness_ms": count.orNull]),
-        "marks": object(["count": count.orNull, "digest": text.orNull]), "owed": count,
-        "probations": count.orNull, "backup": time.orNull,
-        "tolerated_failures": count.orNull, "findings": list(finding), "notes": list(finding),
-        "format": object([
-            "runs": count, "disk": count,
-            "refused": list(object(["address": text, "speaks": text])),
-        ]),
-        "joining": anyObject.orNull, "restored": anyObject.orNull,
-        "off": anyObject.orNull,
-        "peers": list(
-            object([
-                "name": text, "state": text, "rtt_ms": number.orNull, "behind": count,
-                "cloned": flag,
-            ])
-        ),
-        "functions": list(function),
-    ]).named("NodeStatus")
+    fileprivate static let status = object(
+        [
+            "name": text, "node_id": id, "epoch": id, "zone": text, "region": text,
+            "role": words(["voter", "learner", "edge"]), "holds": text, "ready": flag,
+            "cloned": flag, "evicted": flag,
+            "why": text.orNull,
+            "lease": object(["valid": flag, "staleness_ms": count.orNull]),
+            "marks": object(["count": count.orNull, "digest": text.orNull]), "owed": count,
+            "probations": count.orNull, "backup": time.orNull,
+            "tolerated_failures": count.orNull, "findings": list(finding), "notes": list(finding),
+            "format": object([
+                "runs": count, "disk": count,
+                "refused": list(object(["address": text, "speaks": text])),
+            ]),
+            "joining": anyObject.orNull, "restored": anyObject.orNull,
+            "off": anyObject.orNull,
+            "peers": list(
+                object([
+                    "name": text, "state": text, "rtt_ms": number.orNull, "behind": count,
+                    "cloned": flag,
+                ])
+            ),
+            "functions": list(function),
+        ],
+        optional: ["why_code": errorCode]
+    ).named("NodeStatus")
     private static let verified = object(["marks_damaged": count, "memory_equal": flag]).named(
         "DeepCheck"
     )

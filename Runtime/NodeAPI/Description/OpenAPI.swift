@@ -188,7 +188,7 @@ extension Access {
             .array([scopes, narrower].compactMap { $0.map { Access.key(of: $0.words) } })
         case .staging(let scopes, let narrower):
             .array([.object([]), Access.key(of: scopes.words), Access.key(of: narrower.words)])
-        case .admin, .viewing, .supporting, .listingAddresses, .deploying, .deployer:
+        case .admin, .viewing, .supporting, .listingAddresses, .deploying, .deployer, .signingUp:
             .array([Access.key(of: [])])
         }
     }
@@ -210,6 +210,7 @@ extension Access {
         case .listingAddresses: "an API key of scope `addresses` with `view` or `support`"
         case .deploying: "an admin key, or an API key of scope `deploy` for that function"
         case .deployer: "an admin key or that one, with what a trusted deployer has signed"
+        case .signingUp: "an admin key, or an API key of scope `signup` for the tenants it creates"
         }
     }
 
@@ -244,7 +245,8 @@ extension Operation {
         var all: [HTTPStatus] = [.badRequest, .requestTimeout, .uriTooLong, .headTooLarge]
         switch access {
         case .anybody, .link: break
-        case .key, .staging, .viewing, .supporting, .listingAddresses, .deploying, .deployer:
+        case .key, .staging, .viewing, .supporting, .listingAddresses, .deploying, .deployer,
+            .signingUp:
             all += [.unauthorized, .forbidden, .tooManyRequests, .unavailable]
         case .admin: all += [.unauthorized, .unavailable]
         }
@@ -289,7 +291,7 @@ extension Shape {
     /// RFC 9457, as every refusal is written.
     fileprivate static let problem = object(
         ["type": .text, "title": .text, "status": .count, "detail": .text],
-        optional: ["ids": .list(.text)]
+        optional: ["code": .errorCode, "ids": .list(.text)]
     )
 
     fileprivate static func reference(_ path: String) -> Shape { Shape(["$ref": .string(path)]) }

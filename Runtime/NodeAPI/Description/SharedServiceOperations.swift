@@ -7,7 +7,7 @@ extension Operation {
     static let setKeyLimits = Operation(
         "Set an API key's expiry or rate limit. Null clears one, and an omitted one is kept.",
         json: .object(
-            ["tenant": .name, "name": .name],
+            ["tenant": .text, "name": .name],
             optional: ["expires": Shape.time.orNull, "rate_limit": Shape.rateLimit.orNull],
             isClosed: true
         ),

@@ -290,7 +290,8 @@ extension QuellClient {
         functions: [String] = [],
         allTenants: Bool = false,
         expires: String? = nil,
-        rateLimit: String? = nil
+        rateLimit: String? = nil,
+        replaces: String? = nil
     ) throws(ClientError) -> MintedKey {
         // A node of an earlier release would ignore the limits and report success.
         if expires != nil || rateLimit != nil { try requireKeyLimits() }
@@ -302,6 +303,7 @@ extension QuellClient {
             if allTenants { json.field("all_tenants", true) }
             if let expires { json.field("expires", expires) }
             if let rateLimit { json.field("rate_limit", rateLimit) }
+            if let replaces { json.field("replaces", replaces) }
         }
         request.isRepeatable = false
         let json = try ask(request)

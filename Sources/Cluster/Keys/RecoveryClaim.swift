@@ -1,33 +1,12 @@
 // Lets only one of several concurrent requests name the next recovery key.
 //
 // A recovery key names its successor once, and a node keeps the first successor that it hears of.
-// So two must never be written. A request takes these steps (Docs/decisions/0047):
-//
-//     write a claim ──► a majority has it ──► get a newer lease ──► look at the other claims
-//
-// Of two requests, the one whose claim was acknowledged later sees the other claim. A request
-// writes the successor only if it sees no rival. Otherwise the higher ID withdraws its claim, and
-// the lower one waits for that. This is the one-bit mutual exclusion of Burns and Lamport.
+// So two must never be written. Claim.swift has the steps of a request.
 
 public import Suppression
 
 /// One request's announcement that it is about to name the next recovery key.
-public struct RecoveryClaim: Equatable, Sendable {
-    /// What a request does after it has seen the other claims.
-    public enum Step: Equatable, Sendable {
-        /// No other request can name another key now.
-        case proceed
-        /// The rival has yet to withdraw, to finish, or to be known as abandoned.
-        case wait(for: RecoveryClaim)
-        /// The rival goes first.
-        case withdraw(for: RecoveryClaim)
-    }
-
-    /// Nanoseconds after its claim within which a request may proceed: its two waits take 4.5 s.
-    public static let validNanos: UInt64 = 10_000_000_000
-    /// The age at which a claim's request has ended, even if the clocks differ by 50 s.
-    public static let abandonedMillis: UInt64 = 60_000
-
+public struct RecoveryClaim: Claim {
     /// Random.
     public let id: UInt64
     /// The public key that signs the successor.
@@ -48,25 +27,9 @@ public struct RecoveryClaim: Equatable, Sendable {
         self.millis = millis
     }
 
-    /// Decides how this claim's request continues.
-    ///
-    /// - Parameters:
-    ///   - claims: all that were not withdrawn, read under a lease newer than this claim.
-    ///   - nowMillis: the wall clock.
-    ///   - hasAllWrites: whether that node cannot hold a successor that this node has yet to see.
-    /// - Returns: the next step.
-    public func step(
-        among claims: [RecoveryClaim],
-        nowMillis: UInt64,
-        hasAllWrites: (NodeID) -> Bool
-    ) -> Step {
-        var step: Step = .proceed
-        for rival in claims where rival.after == after && rival.key != key {
-            let isRunning: Bool = nowMillis < rival.millis + RecoveryClaim.abandonedMillis
-            if isRunning, rival.id < id { return .withdraw(for: rival) }
-            if isRunning || !hasAllWrites(rival.node) { step = .wait(for: rival) }
-        }
-        return step
+    /// Whether the other request names another successor of the same key.
+    public func conflicts(with other: RecoveryClaim) -> Bool {
+        other.after == after && other.key != key
     }
 
     func encode(into out: inout [UInt8]) {

@@ -20,7 +20,7 @@ public struct Act: Equatable, Sendable {
     package static let prefix: [UInt8] = [UInt8](repeating: 0, count: MarkKey.encodedBytes)
     /// Registers whose values are kept: a secret that was replaced must not stay for ever.
     fileprivate static let plain: [[UInt8]] = [
-        "key/", "admin/", "deployer/", "voters", "function/", "ban/", "stream/", "topic/",
+        "key/", "admin/", "deployer/", "voters", "function/", "ban/", "grant/", "stream/", "topic/",
         "format", "ledger", "undo", "signers/", "recovery/", "era/", "retention/", "erased/",
         "action/", "key-limits/", "domains/", "recovery-claim/", "soft-bounces/", "addresses/",
         "essential/",
@@ -73,7 +73,11 @@ extension Change {
     fileprivate var auditedRegister: Register? {
         // The fence that precedes the undo of an import is no act; the undo has its own entry.
         guard let register, register.generation > 0, !register.name.starts(with: "undo/".utf8),
-            // Nor is the status that a forwarder reports every few minutes.
+            // Nor is the claim that precedes the creation of a tenant.
+            !register.name.starts(with: "tenant-claim/".utf8),
+            // A purge has its own entry too, and its order replaces many other writes.
+            !register.name.starts(with: PurgeOrders.namePrefix),
+            // A forwarder reports its status every few minutes.
             !register.name.starts(with: "forwarder-status/".utf8)
         else { return nil }
         return register

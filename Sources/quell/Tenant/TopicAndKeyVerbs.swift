@@ -115,6 +115,7 @@ struct KeyVerb: ParsableCommand {
                   quell key add worker --scopes check,link
                   quell key add partner --scopes check --expires 90d --rate-limit 100/s
                   quell key add ci --scopes deploy --functions greet
+                  quell key add onboarding --scopes signup
                 """
         )
         @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
@@ -124,7 +125,8 @@ struct KeyVerb: ParsableCommand {
             help: """
                 What the key may do, separated by commas: check, suppress, webhook, consent, \
                 resubscribe, import, export, link, changes, view, support, addresses, history. \
-                For a key that deploys functions: deploy.
+                For a key that deploys functions: deploy. For a key that belongs to no tenant: \
+                signup or feed; `--tenant '*'` then lists, limits and revokes it.
                 """
         )
         var scopes: String
@@ -140,12 +142,21 @@ struct KeyVerb: ParsableCommand {
             help: "With the scope deploy: allow changing functions that serve all tenants."
         )
         var allTenants: Bool = false
+        @Option(
+            name: .long,
+            help: "With the scope signup: an earlier key, whose tenants this key may brand too."
+        )
+        var replaces: String?
         @OptionGroup var limits: KeyLimitOptions
         @OptionGroup var options: TenantOptions
 
         func run() throws {
-            let tenant = try options.name()
             let words = scopes.split(separator: ",").map(String.init)
+            let isPlatformKey: Bool = words.contains("signup") || words.contains("feed")
+            let tenant: String = try isPlatformKey ? options.tenant ?? "*" : options.name()
+            guard replaces == nil || words == ["signup"] else {
+                throw Failure(.usage, "--replaces needs --scopes signup")
+            }
             if words == ["deploy"], functions == nil, !allTenants {
                 throw Failure(
                     .usage,
@@ -160,7 +171,8 @@ struct KeyVerb: ParsableCommand {
                     functions: functions?.split(separator: ",").map(String.init) ?? [],
                     allTenants: allTenants,
                     expires: limits.time,
-                    rateLimit: limits.rate
+                    rateLimit: limits.rate,
+                    replaces: replaces
                 )
             }
             print(options.register.json ? made.json : made.key)

@@ -68,6 +68,36 @@ def replace_admin(cluster):
     return old
 
 
+def signed_by_sign_up_key(text: str, name: str, value: bytes) -> bytes:
+    """A setting as a sign-up key would sign it."""
+    secret = base64.urlsafe_b64decode(text[3:] + "=")
+    key = Ed25519PrivateKey.from_private_bytes(derived(secret, b"", b"quell-deploy-ed25519-1"))
+    signed = field(name.encode()) + struct.pack(">QBI", 999, False, len(value)) + value
+    signed += field(key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw))
+    return signed + field(key.sign(b"quell-register-1\0" + signed))
+
+
+def test_a_peer_cannot_widen_a_sign_up_key(fresh) -> None:
+    """Of three settings that a peer offers, only the one that the route permits takes effect."""
+    node = fresh().node
+    key = verb(node, "key", "add", "onboarding", "--scopes", "signup")
+    verb(node, "tenant", "add", "acme", "--starter", key=key)
+    ids = dict(line.split("\t") for line in verb(node, "tenant", "list").splitlines())
+    before = verb(node, "stream", "list", "--tenant", "acme")
+    branding = [
+        signed_by_sign_up_key(
+            key, f"pages/{ids[name]}", bytes.fromhex(ids[name]) + field(b'{"name":"Offered"}'))
+        for name in ("demo", "acme")]
+    # Under another ID, the stream would hide the real one and its opt-outs.
+    twin = signed_by_sign_up_key(key, f"stream/{ids['acme']}/ffffffff", bytes.fromhex(
+        ids["acme"] + "ffffffff") + field(b"marketing") + b"\1")
+    offer(node, twin, *branding)
+    eventually(lambda: "Offered" in verb(node, "pages", "--tenant", "acme"), "its own branding")
+    eventually(lambda: refused(node) == 1, "the other branding is reported")
+    assert verb(node, "pages", "--tenant", "demo") == "{}"
+    assert verb(node, "stream", "list", "--tenant", "acme") == before
+
+
 def test_a_wrong_signature_and_a_retired_one(fresh):
     """Offered by a peer to each node: refused there, while the same by a good key is believed."""
     three = fresh(nodes=3, caches=1)

@@ -3,13 +3,14 @@
 The page's table is made from the running node: routes from what both listeners say of themselves,
 RESP commands by asking each with every kind of key. `QUELL_REWRITE=1` writes it anew; review the
 difference. Then each route and command is asked without a key, with one that lacks the scope, and
-with another tenant's.
+with another tenant's. The last tests list everything that each kind of key can reach.
 """
 
 import json
 import os
 import re
 import socket
+from pathlib import Path
 
 import pytest
 
@@ -22,7 +23,7 @@ MARKS = (
     "<!-- table: QUELL_REWRITE=1 pytest Tests/Conformance/Security/test_security.py -->\n",
     "<!-- end -->")
 SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view", "support",
-          "webhook", "resubscribe", "addresses"]
+          "webhook", "resubscribe", "addresses", "history"]
 SET = "marketing:news"
 COMMANDS = {
     "AUTH": "{key}", "HELLO": "2 AUTH default {key}", "QUIT": "", "RESET": "",
@@ -43,6 +44,8 @@ WORDING = {
     "an admin key or that one, with what a trusted deployer has signed":
         "an admin key or a `deploy` key, and an artifact signed by a trusted deployer key",
     "nobody": "always refused"}
+# What `reached` returned for each kind of API key on a node of release 0.5.0.
+RELEASED = Path(__file__).with_name("permissions-0.5.0.json")
 REFUSED = ("-NOAUTH", "-NOPERM", "-WRONGPASS")
 
 
@@ -51,6 +54,9 @@ class Tenants:
 
     def __init__(self, cluster):
         self.cluster, self.node = cluster, cluster.node
+        self.paths = {
+            listener: call(port, "GET", "/v1/openapi.json").json()["paths"]
+            for listener, port in (("public", self.node.http), ("admin", self.node.admin))}
         self.by_scope = {scope: cluster.add_key(scope) for scope in SCOPES}
         self.run("tenant", "add", "other")
         for tenant in "demo", "other":
@@ -67,9 +73,7 @@ class Tenants:
 
     def operations(self, listener):
         """Method, path and description of all that a listener says it answers."""
-        port = self.node.http if listener == "public" else self.node.admin
-        paths = call(port, "GET", "/v1/openapi.json").json()["paths"]
-        return [(method.upper(), path, operation) for path, item in paths.items()
+        return [(method.upper(), path, operation) for path, item in self.paths[listener].items()
                 for method, operation in item.items() if method != "parameters"]
 
     def resp(self, command, key=None):
@@ -204,7 +208,8 @@ def test_console_and_deploy_keys_open_no_admin_route(tenants):
                                 (tenants.by_scope["support"], "demo"), (deploys, "demo")):
                 answer = ask(tenants.node.admin, method, f"{path}?tenant={tenant}", key)
                 refused(answer, method, 403)
-    assert asked >= {"/v1/tenants/export", "/v1/people", "/v1/tenants/counts"}
+    assert asked >= {"/v1/tenants/export", "/v1/people", "/v1/tenants/counts", "/v1/tenants/purge",
+                     "/v1/functions/grants"}
 
 
 def test_admin_key_is_no_api_key(tenants):
@@ -251,6 +256,7 @@ def test_another_tenants_key(tenants):
         "importOrder-post": ("", [reader], 415), "forwardFunction-get": ("?name=crm", None, 404),
         "announceForwarder-post": ("", {**place, "service": "ses", "class": "marketing"}, 404),
         "importEchoes-post": ("", {"service": "ses", "addresses": [reader]}, 200),
+        "allChanges-get": ("", None, 403),
         "changes-get": ("", None, 200), "people-post": ("", {"addresses": [reader]}, 200)}
     for method, path, operation in tenants.operations("public"):
         if operation["security"] and {} not in operation["security"]:
@@ -312,3 +318,60 @@ def test_another_tenants_key_over_resp(tenants):
     for command in ("GET", "MGET", "EXISTS", "SISMEMBER", "SMISMEMBER", "SADD", "SREM"):
         answer = tenants.resp(f"{command} {COMMANDS[command]}", tenants.other)
         assert answer.startswith(("-REFUSED", "-NOPERM")), (command, answer)
+
+
+def reached(tenants: Tenants, key: str) -> set[str]:
+    """The routes and RESP commands that require a key and do not refuse this one."""
+    found = set()
+    for listener, port in (("public", tenants.node.http), ("admin", tenants.node.admin)):
+        for method, path, operation in tenants.operations(listener):
+            if operation["security"] and {} not in operation["security"]:
+                if ask(port, method, f"{path}?tenant=demo", key).status not in (401, 403):
+                    found.add(f"{listener} {method} {path}")
+    for command, arguments in COMMANDS.items():
+        line = f"{command} {arguments.format(key=key)}".strip()
+        if command not in ("QUIT", "RESET") and not tenants.resp(line, key).startswith(REFUSED):
+            found.add(f"RESP {command}")
+    return found
+
+
+def released_kinds(tenants: Tenants) -> dict[str, str]:
+    """A key of each scope of release 0.5.0, one with all of them, and the widest deploy key."""
+    deploys = tenants.run(
+        "key", "add", "wide", "--scopes", "deploy", "--functions", "greet", "--all-tenants")
+    return {**tenants.by_scope, "all": tenants.cluster.add_key(*SCOPES), "deploy": deploys.strip()}
+
+
+def test_released_keys_gained_nothing(tenants: Tenants) -> None:
+    """Each kind of API key reaches exactly what it did in release 0.5.0."""
+    released: dict[str, str] = json.loads(RELEASED.read_text())
+    for kind, key in released_kinds(tenants).items():
+        expected = {place for place, kinds in released.items() if kind in kinds.split()}
+        assert reached(tenants, key) == expected, kind
+
+
+@pytest.mark.parametrize("scope, expected", [
+    ("signup", {"admin POST /v1/tenants", "admin GET /v1/pages", "admin POST /v1/pages"}),
+    ("feed", {"public GET /v1/changes/all"})])
+def test_what_a_platform_key_reaches(tenants: Tenants, scope: str, expected: set[str]) -> None:
+    """No other route or command, no console session, and nothing once it is revoked."""
+    key = tenants.run("key", "add", scope, "--scopes", scope).strip()
+    assert reached(tenants, key) == expected
+    session = ask(tenants.node.admin, "POST", "/v1/session", key)
+    assert session.status in (401, 403) and session.header("set-cookie") is None
+    for user in ("demo", "*"):
+        assert tenants.resp(f"AUTH {user} {key}").startswith("-WRONGPASS")
+    tenants.run("key", "rm", scope, "--tenant", "*", "--yes")
+    assert not reached(tenants, key)
+
+
+def test_a_platform_key_calls_no_function_that_suppresses(tenants: Tenants) -> None:
+    """The route of functions takes a key only for some, so `reached` leaves it out."""
+    tenants.run("fn", "deploy", "--shipped", "webhook")
+    events = json.dumps([{"event": "spamreport", "email": address()}])
+    keys = {scope: tenants.cluster.add_key(scope) for scope in ("signup", "feed", "webhook")}
+    statuses = {
+        scope: ask(tenants.node.http, "POST", "/f/webhook?tenant=demo", key, events,
+                   "application/json").status
+        for scope, key in keys.items()}
+    assert statuses == {"signup": 401, "feed": 401, "webhook": 200}
