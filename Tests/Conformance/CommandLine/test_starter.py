@@ -75,7 +75,6 @@ def test_creating_a_stream_honours_essential(one: Cluster, tenant: str) -> None:
     run(one, "tenant", "add", tenant)
     stream = {"tenant": tenant, "name": "account", "class": "transactional"}
     problem(post(one, "/v1/streams", tenant=tenant, name="offers", essential=True), 409)
-    problem(post(one, "/v1/streams", **stream, essential="yes"), 400)
     assert not streams(one, tenant)
     assert post(one, "/v1/streams", **stream, essential=False).json()["essential"] is False
     assert post(one, "/v1/streams", **stream, essential=True).json()["essential"] is True
@@ -86,14 +85,16 @@ def test_creating_a_stream_honours_essential(one: Cluster, tenant: str) -> None:
 
 
 def test_values_that_were_ignored_still_are(one: Cluster, tenant: str) -> None:
-    """Release 0.5.0 accepted any value. Only a yes that would be lost is refused."""
-    for lost in ("true", 1):
-        problem(post(one, "/v1/tenants", name=tenant, starter=lost), 400)
-    for value in (None, "false", 0, "", "plan-b", {"seats": 3}):
-        assert post(one, "/v1/tenants", name=tenant, starter=value).status == 200
-        made = post(one, "/v1/streams", tenant=tenant, name="offers", essential=value)
-        assert made.json()["essential"] is False
-    assert streams(one, tenant) == {"offers": "marketing"}
+    """Release 0.5.0 accepted any value. The response warns that it had no effect."""
+    stream = {"tenant": tenant, "name": "account", "class": "transactional"}
+    for value in (None, "true", "yes", 1, "false", 0, "", "plan-b", {"seats": 3}):
+        added = post(one, "/v1/tenants", name=tenant, starter=value)
+        assert added.status == 200 and "key" not in added.json(), added
+        made = post(one, "/v1/streams", **stream, essential=value).json()
+        assert made["essential"] is False
+        for body in (added.json(), made):
+            assert ("was ignored" in body.get("warning", "")) == (value is not None)
+    assert streams(one, tenant) == {"account": "transactional"}
 
 
 def test_a_topic_on_an_essential_stream(one: Cluster, tenant: str) -> None:
