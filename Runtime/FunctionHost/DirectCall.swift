@@ -48,6 +48,8 @@ public struct DirectReply: Equatable, Sendable {
     var discarded: [AddressEffect] = []
     /// False if the node must also discard those of `effects` that would stop transactional mail.
     package var mayStopTransactional: Bool = true
+    /// The version that replied, which may be a canary or the previous one.
+    package var digest: String = ""
 
     /// Nothing but what is too much.
     init(_ surplus: Surplus) {
@@ -106,7 +108,7 @@ extension Guest {
             }
             return DirectReply(.people(most: most))
         }
-        let reply: DirectReply
+        var reply: DirectReply
         do throws(CallFailure) {
             reply = try DirectReply.judged(buffer, effectsMost: most)
         } catch {
@@ -114,6 +116,7 @@ extension Guest {
             note(error, request.shape, at: request.nowMillis)
             throw error
         }
+        reply.digest = version.digest
         version.tally.add(reply.ignoredCount, to: .ignored)
         version.tally.add(reply.unreadCount, to: .unread)
         version.tally.add(reply.discarded.count, to: .discarded)

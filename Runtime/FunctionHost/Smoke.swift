@@ -247,7 +247,7 @@ extension AddressEffect {
     /// Whether a fixture means this one; it may leave open when that was.
     fileprivate func isMeant(by wanted: AddressEffect) -> Bool {
         address == wanted.address && stream == wanted.stream && topic == wanted.topic
-            && reason == wanted.reason
+            && reason == wanted.reason && tenant == wanted.tenant
             && (wanted.atMillis == 0 || wanted.atMillis == atMillis)
     }
 }

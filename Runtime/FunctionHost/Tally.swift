@@ -26,6 +26,8 @@ public enum EventOutcome: Int, CaseIterable, Sendable {
     case discarded
     /// Its scope was inferred, so it stopped marketing mail instead of its transactional stream.
     case inferred
+    /// It names a purged tenant, so the node dropped it.
+    case purged
 
     /// The label of the metric.
     public var word: String {
@@ -40,6 +42,7 @@ public enum EventOutcome: Int, CaseIterable, Sendable {
         case .refused: "refused"
         case .discarded: "discarded"
         case .inferred: "inferred"
+        case .purged: "purged"
         }
     }
 }
@@ -55,7 +58,7 @@ public final class Tally: Sendable {
     private let differingCount = Atomic<UInt64>(0)
     private let loosenedCount = Atomic<UInt64>(0)
     private let nanos = Atomic<UInt64>(0)
-    private let events = InlineArray<10, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
+    private let events = InlineArray<11, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
     /// By `DenialReason`: three of Quell's, 32 declared ones and 16 missing attributes.
     private let denials = InlineArray<51, Atomic<UInt64>> { _ in Atomic<UInt64>(0) }
     private let ambiguousNanos: Atomic<UInt64> = Atomic<UInt64>(0)

@@ -9,7 +9,8 @@
 // is called: such a fixture can be copied with it. A path of `routes` leads there as on a node.
 //
 // What an answer stages stands in its head: `Suppress: hard_bounce marketing:news a@example.org`,
-// with `*` for all mail and `marketing` for a whole stream. Other lines there are its headers.
+// with `*` for all mail and `marketing` for a whole stream. `for TENANT` follows if the function
+// names the tenant. Other lines there are its headers.
 //
 // Line ends may be LF or CRLF in the head; the body is taken as it is. Time, request id and seed
 // are fixed, so an answer that needs none of chance is the same every time; a line `Date:` with an
@@ -149,7 +150,9 @@ enum FixtureText {
         {
             return context.suppress(.tenant, reason)
         }
-        guard words.count == 4, words[0] == "Suppress:", let reason = Reason(named: "\(words[1])")
+        let namesTenant: Bool = words.count == 6 && words[4] == "for"
+        guard words.count == 4 || namesTenant, words[0] == "Suppress:",
+            let reason = Reason(named: "\(words[1])")
         else { throw ConfigError("`\(line)` is not an effect; write `Suppress: REASON * ADDRESS`") }
         let scope = words[2].split(separator: ":", maxSplits: 1).map { Array($0.utf8) }
         let isAll = words[2] == "*"
@@ -157,7 +160,8 @@ enum FixtureText {
             address: Array(words[3].utf8),
             stream: isAll ? [] : scope[0],
             topic: scope.count > 1 ? scope[1] : [],
-            reason
+            reason,
+            tenant: namesTenant ? Array(words[5].utf8) : nil
         )
     }
 

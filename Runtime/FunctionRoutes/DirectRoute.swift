@@ -3,8 +3,9 @@
 // Status, type, body and most headers are the function's. To anybody, and at once; but
 // a function that may stage suppressions (`capabilities: {stage: [suppress]}`) is asked only by
 // whoever proves who he is (WebhookAuthentication.swift): else anybody who finds the path could opt
-// out anybody. People are those of that tenant, and the answer leaves when all that was staged is
-// acknowledged (StagedWrites.swift).
+// out anybody. People are those of that tenant, unless an admin has granted more
+// (EffectTenants.swift), and the answer leaves when all that was staged is acknowledged
+// (StagedWrites.swift).
 //
 // Any function may be sent a key all the same. Then the request is that tenant's: a `warm` function
 // shares its memory with this tenant's other requests, and its faults count against this key. A
@@ -48,7 +49,12 @@ package final class FunctionService {
         let name = place.name
         var caller: FunctionCaller? = asker.map {
             let erases: Bool = $0.key.scopes.contains(.suppress)
-            return FunctionCaller(tenant: $0.tenant, sender: Sender(key: $0.key), mayErase: erases)
+            return FunctionCaller(
+                tenant: $0.tenant,
+                sender: Sender(key: $0.key),
+                credential: .init(tenant: $0.tenant.id, kind: .key, name: $0.key.name),
+                mayErase: erases
+            )
         }
         if let tenant = functions.callerTenant(name) {
             caller = try unverified(name, for: tenant, exchange)
@@ -90,6 +96,8 @@ package final class FunctionService {
         let most = functions.requestBytes(name)
         let room: Int = most - call.path.count - call.query.count
         let isSplit: Bool = call.body.count > room ? isMandrillForm(name, head, bytes) : false
+        // A canary has no grant, so its share of a platform's events would never be stored.
+        let isPlatform: Bool = grant(of: name, for: asker) != nil
         var batch = StagedBatch()
         var failure: Refused?
         for body in isSplit ? MandrillBatch.parts(of: call.body, atMost: room) : [call.body] {
@@ -103,7 +111,7 @@ package final class FunctionService {
                 failure = Refused(.unavailable, "The function's secret \(secret) is not set.")
                 continue
             }
-            switch functions.direct(name, request, caller, from: sender) {
+            switch functions.direct(name, request, caller, from: sender, skipsCanary: isPlatform) {
             case .unknown:
                 throw Refused(.notFound, "No such function; `quell fn list` shows them.")
             case .methods(let methods):
@@ -118,12 +126,15 @@ package final class FunctionService {
                 if let surplus = reply.surplus {
                     failure = Refused(.contentTooLarge, surplus.words)
                 } else {
-                    batch.add(permitted(reply, of: name, asker?.tenant))
+                    batch.add(reply)
+                    if let asker { assign(reply, of: name, by: asker, to: &batch) }
                 }
             }
         }
         batch.failure = failure
-        if asker?.mayErase == false { batch.refuseErasures() }
+        if asker?.mayErase == false || isPlatform && asker?.credential?.kind == .secret {
+            batch.refuseErasures()
+        }
         if mayStage, let tenant = asker?.tenant {
             return stage(batch, of: name, tenant, call, rule, exchange, into: &answer)
         }

@@ -53,15 +53,27 @@ struct EchoFilter {
     /// Whether only a node that is up to date may decide that an event is no echo.
     var needsCurrentRecords: Bool { !repairing.isEmpty }
 
-    /// The filter for a webhook; nil if every event is stored.
-    init?(_ call: Call, _ tenant: KnownTenant, _ worker: WorkerContext) {
+    /// The filters for a webhook's tenants; a tenant has none if all of its events are stored.
+    static func byTenant(
+        _ tenants: [KnownTenant],
+        _ call: Call,
+        _ worker: WorkerContext
+    ) -> [TenantID: EchoFilter] {
+        guard !tenants.isEmpty else { return [:] }
         let mode: [UInt8] = (call.parameter("forwarder") ?? []).map(\.lowercasedASCII)
-        guard !mode.equals("none") else { return nil }
+        guard !mode.equals("none") else { return [:] }
         let all: [ProviderForwarder.Service] = ProviderForwarder.Service.allCases
         let services: [ProviderForwarder.Service] = all.filter { $0.mayHaveSent(call.body) }
-        self.init(of: services, mode: mode, tenant, worker)
-        // A cache node has no records to compare.
-        guard worker.cache == nil || isRepaired || !repairing.isEmpty else { return nil }
+        var seen: Set<TenantID> = []
+        var filters: [TenantID: EchoFilter] = [:]
+        for tenant in tenants where seen.insert(tenant.id).inserted {
+            // A cache node has no records to compare.
+            guard let filter = EchoFilter(of: services, mode: mode, tenant, worker),
+                worker.cache == nil || filter.isRepaired || filter.needsCurrentRecords
+            else { continue }
+            filters[tenant.id] = filter
+        }
+        return filters
     }
 
     /// Nil if no forwarder to these providers is announced, assumed or declared by `mode`.

@@ -51,34 +51,33 @@ private struct MeantRecord {
     let record: Resolved
     var atMillis: UInt64
     let effect: AddressEffect
+    let tenant: KnownTenant
 
     var key: MarkKey { record.key(of: person) }
 }
 
 extension FunctionService {
-    /// Removes, logs and counts the opt-outs of a redirect that would stop transactional mail.
-    func permitted(_ reply: DirectReply, of name: [UInt8], _ tenant: KnownTenant?) -> DirectReply {
-        guard !reply.mayStopTransactional, let tenant else { return reply }
-        var kept: DirectReply = reply
-        kept.effects.removeAll { effect in
-            guard
-                EffectRecords(effect, tenant).all.contains(where: {
-                    $0.reason.blocks(.transactional)
-                })
-            else { return false }
-            functions.count(name, 1, as: .discarded)
-            functions.note(
-                name,
-                "discarded an opt-out of the transactional stream `\(shown(effect.stream))` "
-                    + "because the status is \(reply.response.status); respond with 2xx or set "
-                    + "`keepSuppressions` (Swift: `keepsStaged`)"
-            )
-            return true
-        }
-        return kept
+    /// False for an opt-out of a redirect that would stop transactional mail; logs and counts it.
+    func isPermitted(
+        _ effect: AddressEffect,
+        by reply: DirectReply,
+        of name: [UInt8],
+        _ tenant: KnownTenant
+    ) -> Bool {
+        guard !reply.mayStopTransactional,
+            EffectRecords(effect, tenant).all.contains(where: { $0.reason.blocks(.transactional) })
+        else { return true }
+        functions.count(name, 1, as: .discarded)
+        functions.note(
+            name,
+            "discarded an opt-out of the transactional stream `\(shown(effect.stream))` "
+                + "because the status is \(reply.response.status); respond with 2xx or set "
+                + "`keepSuppressions` (Swift: `keepsStaged`)"
+        )
+        return false
     }
 
-    /// Writes what a function staged; its answer waits for that.
+    /// Writes what a function staged for a caller of `tenant`; its answer waits for that.
     func stage(
         _ replies: StagedBatch,
         of name: [UInt8],
@@ -88,25 +87,30 @@ extension FunctionService {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition {
-        let doubtful: [AddressEffect] = replies.effects.filter(\.unlessKnown)
-        let echoes: EchoFilter? = doubtful.isEmpty ? nil : EchoFilter(call, tenant, worker)
-        if let echoes, echoes.needsCurrentRecords, worker.cache == nil,
-            jobs.hasRoom(for: tenant.id),
-            doubtful.flatMap({ people($0.address, tenant) })
-                .contains(where: { echoes.echo(about: $0) == nil })
+        let doubtful: [TenantEffect] = replies.effects.filter(\.effect.unlessKnown)
+        let echoes: [TenantID: EchoFilter] =
+            EchoFilter.byTenant(doubtful.map(\.tenant), call, worker)
+        func needsCurrentRecords(_ one: TenantEffect) -> Bool {
+            guard let filter = echoes[one.tenant.id], filter.needsCurrentRecords else {
+                return false
+            }
+            return people(one.effect.address, one.tenant).contains { filter.echo(about: $0) == nil }
+        }
+        if worker.cache == nil, doubtful.contains(where: needsCurrentRecords),
+            jobs.hasRoom(for: tenant.id)
         {
             let wait: EchoWait = EchoWait(exchange, of: tenant.id)
             wait.resume = { [self] (isCurrent: Bool) in
                 var batch: StagedBatch = replies
                 batch.isNodeCurrent = isCurrent
-                if beginWrites(&batch, of: name, tenant, echoes, rule, exchange) { return }
+                if beginWrites(&batch, of: name, echoes, rule, exchange) { return }
                 worker.completeHTTP(exchange) { batch.respond(nil, rule, into: &$0) }
             }
             jobs[exchange] = wait
             return .later
         }
         var batch: StagedBatch = replies
-        if beginWrites(&batch, of: name, tenant, echoes, rule, exchange) { return .later }
+        if beginWrites(&batch, of: name, echoes, rule, exchange) { return .later }
         batch.respond(nil, rule, into: &answer)
         return .answered
     }
@@ -115,15 +119,15 @@ extension FunctionService {
     private func beginWrites(
         _ batch: inout StagedBatch,
         of name: [UInt8],
-        _ tenant: KnownTenant,
-        _ echoes: EchoFilter?,
+        _ echoes: [TenantID: EchoFilter],
         _ rule: RetryRule,
         _ exchange: Exchange
     ) -> Bool {
-        let keys = meant(&batch, of: name, tenant, echoes)
-        if let failure = batch.failure { noteRefusal(name, failure.detail) }
+        let keys = meant(&batch, of: name, echoes)
+        if let refusal = batch.refusal { noteRefusal(name, refusal.detail) }
         let drafts = keys.compactMap { (meant: MeantRecord) in
-            stamped(meant, tenant).map { draft, stamp in
+            stamped(meant, meant.tenant).map { draft, stamp in
+                let tenant: KnownTenant = meant.tenant
                 let (key, effect): (MarkKey, AddressEffect) = (meant.key, meant.effect)
                 let domain = worker.domain(of: key, among: effect.readings, tenant)
                 let stored: [Draft] = worker.drafts(storing: effect.readings, with: key, tenant)
@@ -212,19 +216,19 @@ extension FunctionService {
     private func meant(
         _ batch: inout StagedBatch,
         of name: [UInt8],
-        _ tenant: KnownTenant,
-        _ echoes: EchoFilter?
+        _ filters: [TenantID: EchoFilter]
     ) -> [MeantRecord] {
         var keys: [MeantRecord] = []
         var places: [MarkKey: [UInt64: Int]] = [:]
         var strayCount = 0
-        for effect in batch.effects {
+        for assigned in batch.effects {
+            let (effect, tenant): (AddressEffect, KnownTenant) = (assigned.effect, assigned.tenant)
             var people = people(effect.address, tenant)
             guard !people.isEmpty else {
                 strayCount += 1
                 continue
             }
-            if effect.unlessKnown, let echoes {
+            if effect.unlessKnown, let echoes = filters[tenant.id] {
                 people.removeAll { subject in
                     guard let echo = echoes.echo(about: subject) else { return false }
                     functions.note(name, echo.logLine)
@@ -250,7 +254,8 @@ extension FunctionService {
                         person: $0.person,
                         record: record,
                         atMillis: effect.atMillis,
-                        effect: effect
+                        effect: effect,
+                        tenant: tenant
                     )
                 }
             }
@@ -329,7 +334,7 @@ extension FunctionService {
     }
 
     /// A name for the log, which must never contain an address.
-    private func shown(_ name: [UInt8]) -> String {
+    func shown(_ name: [UInt8]) -> String {
         name.contains(UInt8(ascii: "@")) ? "?" : String(decoding: name, as: UTF8.self)
     }
 

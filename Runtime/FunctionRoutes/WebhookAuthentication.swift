@@ -25,6 +25,8 @@ import WorkerCore
 struct FunctionCaller {
     let tenant: KnownTenant
     let sender: Sender
+    /// The key or secret that the node has verified; nil if the function verifies its callers.
+    var credential: FunctionGrant.Credential?
     /// False for an API key that has only the scope `webhook`.
     var mayErase: Bool = true
 }
@@ -149,7 +151,11 @@ extension FunctionService {
                 }
                 throw ambiguous(name, trial, "\(secret) fits both \(names[0]) and \(names[1])")
             }
-            return FunctionCaller(tenant: tenant, sender: Sender(service: secret, of: tenant.id))
+            return FunctionCaller(
+                tenant: tenant,
+                sender: Sender(service: secret, of: tenant.id),
+                credential: .init(tenant: tenant.id, kind: .secret, name: secret)
+            )
         }
         throw refusal(name, call, after: trials, unset: unset)
     }

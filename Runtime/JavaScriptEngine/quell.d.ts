@@ -54,6 +54,8 @@ declare module "quell" {
     tag?: string;
     /** The event does not name this scope, so it must stop no transactional mail. */
     inferred?: boolean;
+    /** The recipient's tenant. Any other than the caller's needs `quell fn grant add`. */
+    tenant?: string;
   }
 
   export interface Context extends CheckContext {

@@ -26,7 +26,9 @@
 //                       fields as above: 1 content type   2 body   3 effects, each
 //                              stream u32 | topic u32 | reason u8
 //                   4 effects on addresses, each: reason u8 | bytes of stream u8 | of topic u8 |
-//                              unless known u8 | of address u16 | stream | topic | address
+//                              flags u8 | of address u16 | stream | topic | address. Flag 1 is
+//                              "unless known". With flag 2, which earlier hosts refuse instead of
+//                              skipping it, the tenant follows: length u8 | name
 //                   5 when each of these happened, as far as any is told: u64 ms, 0 for now
 //                   6 headers, as in a request; only of kind 3
 //                   7 feedback on the opt-out, UTF-8; only of kind 1
@@ -325,7 +327,7 @@ extension Abi {
             let stream = try cursor.bytes(bytes, Int(head >> 8 & 0xff))
             let topic = try cursor.bytes(bytes, Int(head >> 16 & 0xff))
             let address = try cursor.bytes(bytes, Int(head >> 32))
-            guard head >> 24 & 0xff <= 1 else { throw .malformed }
+            guard head >> 24 & 0xff <= 3 else { throw .malformed }
             let reason = Reason(raw: UInt8(truncatingIfNeeded: head))
             effects.append(
                 AddressEffect(
@@ -336,6 +338,9 @@ extension Abi {
                     unlessKnown: head >> 24 & 1 == 1
                 )
             )
+            guard head >> 24 & 2 == 2 else { continue }
+            let length: Int = Int(try cursor.number(bytes, 1))
+            effects[effects.count - 1].tenant = try cursor.bytes(bytes, length)
         }
         return effects
     }
@@ -360,6 +365,7 @@ extension Abi {
                     unlessKnown: effect.unlessKnown
                 )
             )
+            dated[place].tenant = effect.tenant
         }
         return dated
     }

@@ -32,6 +32,8 @@ public struct AddressEffect: Equatable, Sendable {
     public internal(set) var isInferred: Bool = false
     /// A topic of the stream that the node stops too if the scope turns out to be inferred.
     public internal(set) var fallbackTopic: [UInt8] = []
+    /// The tenant that the function named; nil for the caller's.
+    public internal(set) var tenant: [UInt8]?
 
     /// Puts one together.
     public init(
@@ -120,6 +122,8 @@ public struct Context: Sendable {
     ///   - inferred: the event does not name this scope, so it must stop no transactional mail.
     ///   - fallbackTopic: a topic of the stream to stop as well if the scope is inferred or its
     ///     topic is unknown, unless the stream is essential.
+    ///   - tenant: the name of the recipient's tenant; nil for the caller's. Any other tenant needs
+    ///     an admin's grant. The node refuses an empty name, so pass that for an event without one.
     public mutating func suppress(
         address: [UInt8],
         stream: [UInt8] = [],
@@ -129,7 +133,8 @@ public struct Context: Sendable {
         unlessKnown: Bool = false,
         tag: [UInt8] = [],
         inferred: Bool = false,
-        fallbackTopic: [UInt8] = []
+        fallbackTopic: [UInt8] = [],
+        tenant: [UInt8]? = nil
     ) {
         guard addressedCount < Limits.addressEffectsCount else {
             overflowed = true
@@ -161,11 +166,15 @@ public struct Context: Sendable {
         addressed.append(reason.raw)
         addressed.append(UInt8(truncatingIfNeeded: stream.count))
         addressed.append(UInt8(truncatingIfNeeded: topic.count))
-        addressed.append(unlessKnown ? 1 : 0)
+        addressed.append((unlessKnown ? 1 : 0) | (tenant == nil ? 0 : 2))
         addressed.append(UInt8(truncatingIfNeeded: address.count))
         addressed.append(UInt8(truncatingIfNeeded: address.count >> 8))
         addressed.append(contentsOf: stream)
         addressed.append(contentsOf: topic)
         addressed.append(contentsOf: address)
+        guard let tenant else { return }
+        let name: [UInt8] = tenant.count <= Limits.effectNameBytes ? tenant : [0x3f]
+        addressed.append(UInt8(truncatingIfNeeded: name.count))
+        addressed.append(contentsOf: name)
     }
 }

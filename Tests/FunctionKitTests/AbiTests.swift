@@ -153,6 +153,20 @@ let sampleClaims = TokenClaims(
         #expect(got.addressed.map(\.tag) == ["", "spring", "", "", "autumn", ""].map { bytes($0) })
     }
 
+    @Test("each tenant arrives with its own effect, and an empty name is not the caller's tenant")
+    func tenants() throws {
+        var context = Context()
+        let names: [String?] = ["acme", nil, "", String(repeating: "x", count: 256)]
+        for name in names {
+            let tenant: [UInt8]? = name.map { bytes($0) }
+            context.suppress(address: bytes("a@b.c"), .complaint, atMillis: 1, tenant: tenant)
+        }
+        let sent = Response(status: 200, contentType: bytes("text/plain"), body: [])
+        let got = try response(try #require(Abi.encode(sent, context)))
+        let expected: [[UInt8]?] = [bytes("acme"), nil, [], bytes("?")]
+        #expect(got.addressed.map(\.tenant) == expected)
+    }
+
     @Test("effects on addresses arrive in order; more than a request may have overflow")
     func addresses() throws {
         var context = Context()

@@ -75,7 +75,7 @@ extension Event {
     }
 
     /// The position of an object's member; -1 if there is none.
-    private func member(_ wanted: Field, of start: Int, _ walk: JSONWalk) -> Int {
+    func member(_ wanted: Field, of start: Int, _ walk: JSONWalk) -> Int {
         var members = Members(at: start, in: walk)
         while let (field, value) = members.next(words) { if field == wanted { return value } }
         return -1
@@ -217,6 +217,17 @@ struct Members {
             if let field { return (field, value) }
         }
         return nil
+    }
+
+    /// The position of the value of the member with exactly this name; -1 if there is none.
+    mutating func value(named name: [UInt8]) -> Int {
+        while hasMore {
+            let start: Int = walk.name()
+            let value: Int = walk.value()
+            hasMore = walk.goesOn()
+            if walk.bytes[walk.content(at: start)].elementsEqual(name) { return value }
+        }
+        return -1
     }
 }
 

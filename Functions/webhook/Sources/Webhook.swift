@@ -28,6 +28,10 @@ public enum Webhook {
             return answer(400, "The body is no JSON list of events; nothing was staged.\n")
         }
         var reports = Reports(request)
+        if reports.tenantTag?.isAddedBySES == false {
+            context.unreadCount = 1
+            return answer(400, "`tenant_tag` must be ses:tenant-name or ses:configuration-set.\n")
+        }
         reports.read(&walk, &context)
         if reports.stagedCount == 0, reports.isNobodys {
             return answer(
@@ -82,6 +86,7 @@ private struct Reports {
     private let words = Words()
     private let urlScope: NamedScope
     private let mapping: GroupMapping
+    let tenantTag: TenantTag?
     /// Created for the first bounce that needs it.
     private var classifier: BounceClassifier?
     /// The unmapped groups that this request has logged.
@@ -95,6 +100,7 @@ private struct Reports {
     init(_ request: Request) {
         urlScope = NamedScope(request.path)
         mapping = GroupMapping(query: request.query)
+        tenantTag = TenantTag(query: request.query)
     }
 
     /// Takes one event, or each of a list.
@@ -184,6 +190,7 @@ private struct Reports {
     ) {
         let (atMillis, mayBeEcho) = (event.atMillis(walk.bytes), event.mayBeEcho(walk.bytes))
         let tag: [UInt8] = event.campaign(walk)
+        let tenant: [UInt8]? = tenantTag?.tenant(of: event, walk)
         var count = 0
         func suppress(_ scope: NamedScope, _ reason: Reason, inferred: Bool = false) {
             let isBesideURL: Bool = scope.stream == urlScope.stream && scope.topic != urlScope.topic
@@ -196,7 +203,8 @@ private struct Reports {
                 unlessKnown: mayBeEcho,
                 tag: tag,
                 inferred: inferred,
-                fallbackTopic: isBesideURL ? urlScope.topic : []
+                fallbackTopic: isBesideURL ? urlScope.topic : [],
+                tenant: tenant
             )
             count += 1
         }

@@ -19,7 +19,9 @@ extension AdminService {
     func planFunction(_ call: Call, by asker: FunctionAsker, into answer: inout HTTPAnswer) throws {
         let manifest: (spec: FunctionSpec, grants: Grants) = try planned(call.json(), by: asker)
         let name: String = manifest.spec.name
-        let unmet: [HealthFinding] = preconditions(manifest.spec, manifest.grants, for: asker)
+        let unmet: [HealthFinding] =
+            preconditions(manifest.spec, manifest.grants, for: asker)
+            + grantFindings(replacing: name, with: try call.json().optional("digest"))
         let refusal: String? =
             maySeeSecrets(asker, manifest.grants) ? secretRefusal(name, manifest.grants) : nil
         let activation: Activation? = catalog.activation(of: name)?.activation
@@ -87,7 +89,7 @@ extension AdminService {
     var activePreconditions: [HealthFinding] {
         var seen: Set<HealthFinding> = []
         return runningVersions.flatMap { preconditions($0.spec, $0.grants, for: nil) }
-            .filter { seen.insert($0).inserted }
+            .filter { seen.insert($0).inserted } + grantFindings
     }
 
     /// The functions that read a secret of a tenant, or with nil the shared secret.

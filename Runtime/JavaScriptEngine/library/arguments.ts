@@ -6,7 +6,8 @@
 import { encode } from "./natives";
 
 export const TAG_BYTES = 64;
-const KNOWN = ["address", "reason", "stream", "topic", "at", "unlessKnown", "tag", "inferred"];
+const KNOWN = [
+  "address", "reason", "stream", "topic", "at", "unlessKnown", "tag", "inferred", "tenant"];
 const WARNINGS_COUNT = 8;
 
 export class ArgumentWarnings {
@@ -19,6 +20,8 @@ export class ArgumentWarnings {
         this._lines.add(`the node ignores \`${name.slice(0, 40)}\` in ctx.suppress`);
       } else if (name === "tag" && !this._fits(value)) {
         this._lines.add(`the node ignores a tag that is not a string of up to ${TAG_BYTES} bytes`);
+      } else if (name === "tenant" && typeof value !== "string") {
+        this._lines.add("the node ignores a tenant that is not a string");
       }
     }
   }

@@ -13,7 +13,7 @@ export interface FetchHandler {
 }
 interface Suppression {
   address: string; reason: string; stream?: string; topic?: string; at?: Date | number;
-  unlessKnown?: boolean; tag?: string; inferred?: boolean;
+  unlessKnown?: boolean; tag?: string; inferred?: boolean; tenant?: string;
 }
 
 const METHODS = ["", "GET", "HEAD", "POST", "OPTIONS", "OTHER"];
@@ -27,6 +27,7 @@ const REASONS = [
 const SUBSCRIPTIONS = ["unknown", "subscribed", "stopped"];
 const FEEDBACK_BYTES = 1024;
 const NO_TAG = [0];
+const NAME_BYTES = 255;
 const UNDO_TOKEN = new Html("<undo-token-of-this-answer/>");
 
 function reasonCode(reason: string): number {
@@ -40,6 +41,12 @@ function millis(time: Date | number): number {
   // Unix seconds would be read as a day in January 1970, and the event discarded as too old.
   if (value >= 1e11 && Number.isSafeInteger(value)) return value;
   throw new RangeError("at must be a Date or Unix milliseconds");
+}
+
+/** A tenant's name behind its length. A name that is too long must not fail the other events. */
+function tenantField(name: string): ArrayLike<number> {
+  const bytes = encode(name);
+  return bytes.length > NAME_BYTES ? tenantField("?") : joined([[bytes.length], bytes]);
 }
 
 interface ListState { subscription: string; description: string | null }
@@ -178,9 +185,11 @@ class Context {
     const [stream, topic, address] =
       [wanted.stream ?? "", wanted.topic ?? "", wanted.address].map(encode);
     const time = number(wanted.at === undefined || wanted.at === null ? 0 : millis(wanted.at), 8);
+    const tenant = typeof wanted.tenant === "string" ? tenantField(wanted.tenant) : [];
+    const flags = (wanted.unlessKnown ? 1 : 0) | (tenant.length > 0 ? 2 : 0);
     this._suppressions.push(joined([
       [reasonCode(wanted.reason)], number(stream.length, 1), number(topic.length, 1),
-      [wanted.unlessKnown ? 1 : 0], number(address.length, 2), stream, topic, address]));
+      [flags], number(address.length, 2), stream, topic, address, tenant]));
     this._times.push(time);
     this._inferred.push(wanted.inferred ? 1 : 0);
     const tag = typeof wanted.tag === "string" ? encode(wanted.tag) : [];

@@ -344,7 +344,8 @@ package final class LoopFunctions {
         _ name: [UInt8],
         _ request: Request,
         _ caller: DirectCaller,
-        from sender: Sender
+        from sender: Sender,
+        skipsCanary: Bool
     ) -> DirectAnswer {
         guard let served = direct[name] else {
             return overdue.isLoading(String(decoding: name, as: UTF8.self)) ? .failed : .unknown
@@ -356,7 +357,7 @@ package final class LoopFunctions {
             try guest.sendable(request, caller, &self.buffer)
         }
         let canary = served.canary(for: subject)
-            .flatMap { $0.guest.version.takes(request.method) ? $0 : nil }
+            .flatMap { !skipsCanary && $0.guest.version.takes(request.method) ? $0 : nil }
         guard version.takes(request.method) else {
             // The canary takes more methods than what serves.
             if let answer = canary?.answer(sender, ask) { return .answer(answer) }

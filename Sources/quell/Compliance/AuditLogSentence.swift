@@ -39,7 +39,7 @@ struct AuditLogSentence {
         let value: String = subject.replacing(#/ of \S+$/#, with: "")
         let recipients: String = subject.replacing(#/, write \S+$/#, with: "")
         switch kind {
-        case "action": return subject
+        case "action", "grant": return subject
         case "resubscribe": return "resubscribed \(recipients)"
         case "erase": return "erased " + recipients.replacing(" by ", with: ", source: ")
         case "undo": return RecordWords.undo(in: subject) ?? subject

@@ -26,7 +26,7 @@ struct Fn: ParsableCommand {
             FnBegin.self, FnBuild.self, FnTest.self, FnDev.self, FnPublish.self, FnDeploy.self,
             FnCanary.self, FnShadow.self, FnPromote.self, FnRollback.self, FnRemove.self,
             FnBan.self, FnStatus.self, FnList.self, FnVersions.self, FnLogs.self, FnSecret.self,
-            FnPrefix.self,
+            FnPrefix.self, FnGrant.self,
         ]
     )
 }

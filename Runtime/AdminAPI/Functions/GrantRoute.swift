@@ -1,0 +1,175 @@
+// /v1/functions/grants: which functions may name the tenant of a suppression, and for which caller.
+//
+// A function has at most one grant, and only its active version can get it. A later grant replaces
+// the earlier one, so a rollback cannot bring that back.
+
+import Cluster
+import FunctionHost
+import FunctionKit
+import NodeAPI
+import NodeCatalog
+import Servers
+import Suppression
+import Token
+import Wire
+
+extension AdminService {
+    func functionGrants(into answer: inout HTTPAnswer) {
+        let rows: [(key: String, value: FunctionGrant)] = catalog.functionGrants
+            .sorted { $0.key < $1.key }
+        list("grants", rows, into: &answer) { row, json in
+            json.grant(row.value, of: row.key, tenant: owner(of: row.value))
+            json.field("active", obstacle(to: row.value, of: row.key) == nil)
+        }
+    }
+
+    func addGrant(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
+        let body: JSONValue = try call.json()
+        try body.refuseOthers(than: ["name", "digest", "tenant", "key", "secret"])
+        try catalog.require(.functionGrants)
+        let name: String = try body.required("name")
+        let version: (digest: ArtifactDigest, callers: [CallerProof]) =
+            try grantable(name, expecting: try body.optional("digest"))
+        let grant: FunctionGrant = FunctionGrant(
+            digest: version.digest,
+            credential: try credential(in: body, among: version.callers)
+        )
+        if let problem = obstacle(to: grant, of: name) {
+            throw Refused(.conflict, "Nothing was granted, because \(problem).")
+        }
+        let tenant: String = owner(of: grant)
+        let reply: AdminAnswer = .object { json in
+            json.grant(grant, of: name, tenant: tenant)
+            json.field("active", true)
+        }
+        return try set(
+            [(.functionGrant(name: name, grant), final: false)],
+            by: admin,
+            exchange,
+            reply
+        )
+    }
+
+    func endGrant(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
+        let name: String = try parameter(call, "name")
+        let setting: Setting = .functionGrant(name: name, nil)
+        guard catalog.registers[setting.registerName] != nil else {
+            throw Refused(.notFound, "Unknown grant; `quell fn grant list` shows them.")
+        }
+        let reply: AdminAnswer = .object { json in
+            json.field("name", name)
+            json.field("deleted", true)
+        }
+        return try set([(setting, final: false)], by: admin, exchange, reply)
+    }
+
+    /// A warning for each grant under which no event is stored.
+    var grantFindings: [HealthFinding] {
+        catalog.functionGrants.sorted { $0.key < $1.key }.compactMap { name, grant in
+            obstacle(to: grant, of: name).map {
+                grantFinding(name, "\(name) refuses the platform's events, because \($0)")
+            }
+        }
+    }
+
+    /// A warning before a deploy; `digest` is the new version, if the request names it.
+    func grantFindings(replacing name: String, with digest: String?) -> [HealthFinding] {
+        guard let grant = catalog.functionGrants[name] else { return [] }
+        let granted: String = hexText(grant.digest.bytes)
+        if let digest, granted.hasPrefix(digest.lowercased()) { return [] }
+        let problem: String =
+            "the grant of \(name) covers only version \(granted.prefix(12)), so the platform's "
+            + "events get 503 while another version is active"
+        return [grantFinding(name, problem)]
+    }
+
+    private func grantFinding(_ name: String, _ problem: String) -> HealthFinding {
+        HealthFinding(
+            .warning,
+            "grant_inactive",
+            problem,
+            next: "repeat `quell fn grant add \(name)` once the new version or credential is in "
+                + "place, or run `quell fn grant rm \(name)`"
+        )
+    }
+
+    /// The active version, if it can suppress and the node authenticates its callers.
+    private func grantable(
+        _ name: String,
+        expecting text: String?
+    ) throws -> (digest: ArtifactDigest, callers: [CallerProof]) {
+        guard let digest = catalog.activation(of: name)?.activation.digest else {
+            throw Refused(.notFound, "No version of this function is active; deploy it first.")
+        }
+        if let text, try published(name, text) != digest {
+            throw Refused(.conflict, "That version of \(name) is not the active one.")
+        }
+        guard let version = deploys.ready(name).first(where: { $0.digest == hexText(digest.bytes) })
+        else { throw Refused(.conflict, "This node has not compiled the active version yet.") }
+        guard version.spec.kind == .http, version.spec.stagedEffects > 0,
+            version.grants.callerTenant == nil
+        else {
+            throw Refused(
+                .conflict,
+                "Only an http function that can suppress, without `proof: function`, can have a "
+                    + "grant."
+            )
+        }
+        return (digest, version.grants.callers)
+    }
+
+    private func credential(
+        in body: JSONValue,
+        among callers: [CallerProof]
+    ) throws -> FunctionGrant.Credential {
+        let owner: TenantID = try tenant(named: body.required("tenant")).id
+        switch (try body.optional("key"), try body.optional("secret")) {
+        case (let key?, nil): return FunctionGrant.Credential(tenant: owner, kind: .key, name: key)
+        case (nil, let secret?):
+            guard callers.contains(where: { $0.secret == secret }) else {
+                throw Refused(.conflict, "No entry of the function's `callers` has this `secret`.")
+            }
+            return FunctionGrant.Credential(tenant: owner, kind: .secret, name: secret)
+        default: throw Refused(.badRequest, "Name either `key` or `secret`.")
+        }
+    }
+
+    /// Why no request can use a grant; nil if one can.
+    private func obstacle(to grant: FunctionGrant, of name: String) -> String? {
+        guard catalog.activation(of: name)?.activation.digest == grant.digest else {
+            return "the granted version \(hexText(grant.digest.bytes).prefix(12)) is not active"
+        }
+        let credential: FunctionGrant.Credential = grant.credential
+        guard let tenant = catalog.tenant(credential.tenant), !tenant.isDeleted else {
+            return "the tenant that owns the credential is deleted"
+        }
+        if credential.kind == .secret {
+            guard tenant.secrets[credential.name] == nil else { return nil }
+            return "\(owner(of: grant)) has not set the secret \(credential.name)"
+        }
+        // The name is not repeated, in case the admin has passed the key itself.
+        guard let key = catalog.key(of: tenant.id, named: credential.name), !key.isRevoked,
+            !key.scopes.isDisjoint(with: [.webhook, .suppress])
+        else { return "\(owner(of: grant)) has no such API key with the scope `webhook`" }
+        return nil
+    }
+
+    /// The name of the credential's tenant, or its ID once it is purged.
+    func owner(of grant: FunctionGrant) -> String {
+        let id: TenantID = grant.credential.tenant
+        return catalog.tenant(id).map { String(decoding: $0.name, as: UTF8.self) }
+            ?? hexText(id.raw)
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func grant(_ grant: FunctionGrant, of name: String, tenant: String) {
+        field("name", name)
+        field("digest", hexText(grant.digest.bytes))
+        field("tenant", tenant)
+        switch grant.credential.kind {
+        case .key: field("key", grant.credential.name)
+        case .secret: field("secret", grant.credential.name)
+        }
+    }
+}
