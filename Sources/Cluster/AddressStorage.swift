@@ -25,7 +25,7 @@ public struct AddressStorage: Equatable, Sendable {
         return next
     }
 
-    /// Whether an address from a cache node is void; `requestedMillis` is 0 unless it is replayed.
+    /// Whether an address from a cache node is void; `requestedMillis` is 0 if it has no time.
     public func voids(requestedMillis: UInt64) -> Bool {
         cutoffMillis > 0 && (!isOn || requestedMillis > 0 && requestedMillis < cutoffMillis)
     }

@@ -25,12 +25,12 @@ extension NodeLoop {
         ) { .guest(number, undoable: $0) }
     }
 
-    /// The author of a write, or the time of the click if it comes from a cache node's outbox.
+    /// The author of a write, or the time of the click if the write was delayed.
     private func evidence(of write: HandedWrite) -> UInt64 {
-        guard write.actor == 0, write.requestedMillis > 0, write.mayBeKept,
-            write.requestedMillis < now().wallMillis, catalog.has(.clickTimes)
+        guard write.actor == 0, let millis = write.delayedMillis(arrivingAt: now().wallMillis),
+            write.mayBeKept, catalog.has(.clickTimes)
         else { return write.actor }
-        return SuppressingDot.evidence(clickedMillis: write.requestedMillis)
+        return SuppressingDot.evidence(clickedMillis: millis)
     }
 
     /// The drafts of a write, without the addresses that `quell addresses off` has made void.
@@ -51,12 +51,12 @@ extension NodeLoop {
         }
     }
 
-    /// Dates an opt-out from a cache node's outbox by its click, unless a consent came later.
+    /// Dates a delayed opt-out by its click, unless a consent came later.
     private func starts(of write: HandedWrite) -> [MarkKey: UInt64] {
-        let (millis, now): (UInt64, Instant) = (write.requestedMillis, now())
-        guard millis > 0, millis < now.wallMillis, let person = write.keys.first?.person else {
-            return [:]
-        }
+        let now: Instant = now()
+        guard let millis = write.delayedMillis(arrivingAt: now.wallMillis),
+            let person = write.keys.first?.person
+        else { return [:] }
         do {
             if try view.records(of: person, now: now).records.contains(where: {
                 $0.mark?.covered.isEmpty != true

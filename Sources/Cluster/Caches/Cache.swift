@@ -734,6 +734,7 @@ public struct Cache: Sendable {
         let holderNanos = answer.bootNanos
         let sentNanos = questions[which].sentNanos
         guard compareClocks(holderNanos, sentNanos: sentNanos, at, now) else { return }
+        links[at].clock.read(wallMillis: answer.wallMillis, sentNanos: sentNanos)
         let question = questions.remove(at: which)
         let proved = prove(answer.stalenessNanos, holderNanos, since: sentNanos, at, now)
         links[at].stalenessNanos = proved

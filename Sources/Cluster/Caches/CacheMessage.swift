@@ -112,8 +112,13 @@ public struct HandedWrite: Equatable, Sendable {
     public var drafts: [Draft]
     /// When the cache node received the request, in milliseconds since 1970.
     ///
-    /// It travels only with a write from the outbox, and only since format 6; otherwise it is 0.
+    /// It travels only with a recipient's opt-out, and only since format 6; otherwise it is 0.
     public var requestedMillis: UInt64 = 0
+
+    /// The time of the click if the write took a second or more to arrive; otherwise nil.
+    public func delayedMillis(arrivingAt wallMillis: UInt64) -> UInt64? {
+        requestedMillis > 0 && requestedMillis + 1_000 <= wallMillis ? requestedMillis : nil
+    }
 
     /// Creates a write to pass to an upstream node.
     public init(

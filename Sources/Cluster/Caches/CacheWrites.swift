@@ -157,9 +157,20 @@ extension Cache {
         let link: Link? = upstream(for: owed[at].write.id, owed[at].attempt, now)
         owed[at].attempt.send(to: link?.node, now: now)
         guard let link else { return }
-        var write: HandedWrite = owed[at].write
-        write.requestedMillis = 0  // the upstream node dates a write that arrives in time
-        effects.append(.send(link.link, message(outbox[write.id] ?? write)))
+        let write: HandedWrite = outbox[owed[at].write.id] ?? firstCopy(of: owed[at], for: link)
+        effects.append(.send(link.link, message(write)))
+    }
+
+    /// A write that is not in the outbox yet, with its time if it is a recipient's opt-out.
+    ///
+    /// This copy can wait in a frozen node's socket, and arrive before the outbox's copy. Its time
+    /// is the later of the two nodes' clocks, so that one slow clock backdates no click.
+    private func firstCopy(of owed: OwedWrite, for link: Link) -> HandedWrite {
+        var write: HandedWrite = owed.write
+        let latest: UInt64? = link.clock.latestWallMillis(at: owed.sinceNanos)
+        let isDated: Bool = write.mayBeKept && write.requestedMillis > 0
+        write.requestedMillis = isDated ? latest.map { max($0, write.requestedMillis) } ?? 0 : 0
+        return write
     }
 
     mutating func written(

@@ -25,6 +25,14 @@ struct HolderClock: Equatable, Sendable {
     /// When a lookup was last answered.
     private(set) var answeredNanos: UInt64?
 
+    /// The upstream node's wall clock in its last answer, and when that lookup was sent.
+    private var wall: Reading?
+
+    private struct Reading: Equatable, Sendable {
+        let millis: UInt64
+        let sentNanos: UInt64
+    }
+
     /// The state to use after reconnecting to the same upstream node.
     ///
     /// It keeps the clock offset but clears `answeredNanos`, which makes the cache node ask for the
@@ -52,7 +60,7 @@ struct HolderClock: Equatable, Sendable {
         let latest = Int64(now) - Int64(holderNanos)
         if let low, latest < low {
             (self.low, high) = (nil, latest)
-            answeredNanos = nil
+            (answeredNanos, wall) = (nil, nil)
             return .own
         }
         high = min(high ?? latest, latest)
@@ -75,6 +83,16 @@ struct HolderClock: Equatable, Sendable {
         low = max(low ?? earliest, earliest)
         answeredNanos = now
         return .none
+    }
+
+    /// Notes the upstream node's wall clock in the answer to a lookup.
+    mutating func read(wallMillis: UInt64, sentNanos: UInt64) {
+        wall = Reading(millis: wallMillis, sentNanos: sentNanos)
+    }
+
+    /// The latest time that the upstream node's wall clock can have shown at a time of this node.
+    func latestWallMillis(at ownNanos: UInt64) -> UInt64? {
+        wall.map { $0.millis + (ownNanos - min(ownNanos, $0.sentNanos)) / 1_000_000 }
     }
 
     /// Converts a time of the upstream node to the earliest possible time on this node's clock.

@@ -4,6 +4,7 @@ import datetime
 import json
 import resource
 import shutil
+import signal
 import time
 
 import pytest
@@ -119,6 +120,26 @@ def test_a_replayed_click_keeps_its_time_in_the_evidence(home, site):
     assert [(one["line"], one["since"]) for one in map(json.loads, found)] == [
         (2, replay["at"]), (4, replay["written"]), (5, past["at"])]
     assert past["at"] < undo["at"] < past["written"]
+
+
+def test_a_click_that_waits_in_a_frozen_voters_socket_keeps_its_time(fresh, site):
+    """The voter reads that copy first. A click that arrives in time has one time only."""
+    cluster = fresh()
+    node, _ = site(cluster=cluster)
+    voter, prompt, delayed = Api(cluster.node), address(), address()
+    token = voter.token(delayed)
+    assert one_click(node, voter.token(prompt)).status == 200
+    cluster.node.pause()
+    try:
+        assert one_click(node, token).status == 503
+        refused = time.time() * 1000
+    finally:
+        cluster.node.signal(signal.SIGCONT)
+    eventually(lambda: node.metric(ENTRIES) == 0, "an empty outbox")
+    [event] = history(voter, delayed)
+    assert millis(event["at"]) < refused <= millis(event["written"]) + 1
+    [event] = history(voter, prompt)
+    assert "written" not in event or millis(event["written"]) - millis(event["at"]) > 999
 
 
 def test_a_replay_stores_no_address_after_addresses_off(fresh, site):
