@@ -26,7 +26,7 @@ struct EffectRecords {
         all = [record]
         if named == nil { unknown = used == .tenant ? .stream : .topic }
         guard isInferred, let stream = tenant.streams.first(where: { $0.id == used.stream }),
-            fact == .left || fact == .staffBlock, tenant.kind(of: stream) != .marketing
+            fact == .left || fact == .staffBlock, !StreamKind.mayBeGuessed(tenant.kind(of: stream))
         else { return }
         sparesStream = true
         if tenant.kind(of: stream) == .transactional,

@@ -45,6 +45,11 @@ public enum StreamKind: CaseIterable, Sendable {
     case transactional
     /// A transactional stream that recipients cannot leave as a whole.
     case essential
+
+    /// Whether a guess may name a stream of this kind, or of an unknown one (nil).
+    ///
+    /// If not, the guess stops all marketing mail instead, and never transactional mail.
+    public static func mayBeGuessed(_ kind: StreamKind?) -> Bool { kind == .marketing }
 }
 
 /// The scope and reason of a suppression record.
@@ -74,12 +79,12 @@ public struct Resolved: Hashable, Sendable {
     ) {
         let isTransactional: Bool = stream == .transactional || stream == .essential
         let isWholeEssential: Bool = stream == .essential && scope.topic == .any
+        let isSpared: Bool = isInferred && !StreamKind.mayBeGuessed(stream)
         switch fact {
         case .left where !isTransactional, .stopWithoutReason where !isTransactional:
             self.init(.unsubscribe, scope)
-        case .left where isInferred || isWholeEssential,
-            .staffBlock where isInferred && stream != .marketing,
-            .stopWithoutReason where isInferred:
+        case .left where isSpared || isWholeEssential, .staffBlock where isSpared,
+            .stopWithoutReason where isSpared:
             self.init(.unsubscribe, .tenant)
         // An unsubscribe does not stop transactional mail.
         case .left, .staffBlock, .stopWithoutReason: self.init(.manual, scope)

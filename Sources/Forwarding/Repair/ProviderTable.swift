@@ -15,6 +15,7 @@
 
 import Client
 import ClientBulk
+import Cluster
 import CommandSupport
 
 /// Which of Quell's scopes an entry is about.
@@ -102,25 +103,26 @@ extension MailService {
 struct EntryScopes {
     let stream: String
     let topic: String
-    /// Nil if the node is too old to tell, or was not asked.
-    var isMarketing: Bool?
-    /// The scope is a whole essential stream.
-    private(set) var isWholeEssential: Bool = false
+    /// Nil if the node is too old to tell, or was not asked; `essential` only for a whole stream.
+    private(set) var kind: StreamKind?
+
+    var isMarketing: Bool? { kind.map { $0 == .marketing } }
+    var isWholeEssential: Bool { kind == .essential }
 
     init(stream: String, topic: String) { (self.stream, self.topic) = (stream, topic) }
 
     /// Asks a node for the stream's class.
     mutating func readClass(with client: QuellClient) throws(ClientError) {
-        isMarketing = try client.copiesRows(to: stream)
-        guard isMarketing == false, topic == "*" else { return }
-        isWholeEssential = try client.isEssential(stream: stream)
+        kind = try client.copiesRows(to: stream).map { $0 ? .marketing : .transactional }
+        guard kind == .transactional, topic == "*" else { return }
+        if try client.isEssential(stream: stream) { kind = .essential }
     }
 
-    /// A guess names only a marketing stream, so it stops no transactional mail on any release.
+    /// The scope is decided here and not by the node, because older nodes cannot take a guess.
     func names(_ extent: Extent) -> (stream: String, topic: String) {
         switch extent {
         case .scope: (stream, topic)
-        case .stream: (isMarketing == true ? stream : "*", "*")
+        case .stream: (StreamKind.mayBeGuessed(kind) ? stream : "*", "*")
         case .everything: ("*", "*")
         }
     }
