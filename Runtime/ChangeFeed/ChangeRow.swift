@@ -21,13 +21,13 @@ struct ChangeRow {
     }
 
     /// Where to go on behind it.
-    let cursor: String
+    private(set) var cursor: String
     private(set) var fields: [(name: StaticString, value: Value)]
     /// The position after `ref` and `feedback`.
     private var addressPlace: Int = 2
 
-    init(_ told: ToldMark, _ tenant: KnownTenant, atSeconds now: UInt64, isActive: Bool = false) {
-        let words = tenant.words(of: told.key.scope)
+    init(_ told: ToldMark, _ tenant: KnownTenant?, atSeconds now: UInt64, isActive: Bool = false) {
+        let words = tenant?.words(of: told.key.scope)
         let live = told.mark?.suppressions.filter { $0.isLive(atSeconds: now) } ?? []
         let since = live.map(\.since.wallMillis).filter { $0 > 0 }.min()
         // Until then checks deny: for clocks that disagree.
@@ -37,7 +37,7 @@ struct ChangeRow {
         let person = told.key.person.recipient
         let source = live.max { $0.time < $1.time }?.shownSource.name
         cursor = told.cursor.text
-        let ref: [UInt8]? = tenant.text(of: told.ref, told.refKey ?? told.key)
+        let ref: [UInt8]? = tenant?.text(of: told.ref, told.refKey ?? told.key)
         let domain: [UInt8]? = ref.flatMap(RuleDomain.name(inReference:))
         var fields: [(name: StaticString, value: Value)] = [
             ("person", .text(Array((hexText(person.high) + hexText(person.low)).utf8))),
@@ -52,7 +52,7 @@ struct ChangeRow {
         ]
         if let feedback = told.feedback, let began = told.mark?.optOutMillis(atSeconds: now),
             began <= feedback.time.wallMillis,
-            let text = tenant.text(of: feedback, told.key.feedbackKey)
+            let text = tenant?.text(of: feedback, told.key.feedbackKey)
         {
             // Directly after `ref`, where the forwarder removes both after an erasure.
             fields.insert(("feedback", .text(text)), at: 2)
@@ -60,7 +60,7 @@ struct ChangeRow {
         }
         if let domain { fields.append(("domain", .text(domain))) }
         if let wide = told.key.overridden {
-            fields.append(("overrides_stream", Value(tenant.words(of: wide.scope)?.stream)))
+            fields.append(("overrides_stream", Value(tenant?.words(of: wide.scope)?.stream)))
             fields.append(("overrides_reason", .text(Array(wide.reason.word.utf8))))
             fields.append(("active", .flag(isActive)))
         }
@@ -69,5 +69,12 @@ struct ChangeRow {
 
     mutating func add(address: [UInt8]?) {
         fields.insert(("address", Value(address)), at: addressPlace)
+    }
+
+    /// Makes this an entry of the feed of all tenants.
+    mutating func add(tenant name: [UInt8]?, cursor: String) {
+        fields.insert(("tenant", Value(name)), at: 0)
+        addressPlace += 1
+        self.cursor = cursor
     }
 }

@@ -1,4 +1,5 @@
 // GET /v1/changes: a tenant's marks as they change, as lines of JSON or as server-sent events.
+// GET /v1/changes/all is the same for all tenants, with `tenant` after `cursor`.
 //
 //     {"cursor":"L-N","person":"00..ff","ref":null,"stream":"marketing","topic":"*",
 //      "reason":"unsubscribe","suppressed":true,"since":"...","until":null,"source":"one-click"}
@@ -15,7 +16,7 @@
 import Cluster
 import EventLoop
 package import NodeAPI
-import NodeCatalog
+package import NodeCatalog
 import NodeConfig
 package import NodeShared
 import Records
@@ -36,6 +37,7 @@ package struct Follower {
         case entries(FeedQuestion)
     }
 
+    /// `everybody` for a reader of all tenants.
     let tenant: TenantID
     /// The key that it came with, which may be revoked meanwhile.
     package let principal: UInt64
@@ -61,6 +63,8 @@ package struct Follower {
     /// Where the node's feed ended when that reply became due.
     var dueEnd: UInt64?
     var renewal: RenewalWait = RenewalWait()
+    /// When a reader of all tenants first met a record of each tenant that the node does not know.
+    var unknownSinceNanos: [TenantID: UInt64] = [:]
 
     var isEvents: Bool { form == .events }
 
@@ -145,32 +149,43 @@ package final class FeedService {
         responder = { worker.resp }
     }
 
-    /// Begins an answer that follows the feed.
+    /// Begins an answer that follows the feed; `asker` is nil for a feed key, which has no tenant.
     package func follow(
         _ call: Call,
-        by asker: RecognisedKey,
+        with key: KnownKey,
+        by asker: RecognisedKey?,
         _ exchange: Exchange,
         _ isEvents: Bool,
         _ lastEvent: [UInt8]?,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         try worker.needMarks()
-        guard hasRoomForFollower(of: asker.tenant.id) else {
+        guard hasRoomForFollower(of: key.tenant) else {
             answer.unavailable(
                 "This worker thread has too many change feed readers. Try another node."
             )
             return .answered
         }
         let name = call.parameter("stream") ?? []
-        let scope =
-            name.isEmpty
-            ? Scope.tenant
-            : try worker.resolveWide(asker.tenant, stream: name, topic: [UInt8(ascii: "*")])
+        var scope: Scope = Scope.tenant
+        if !name.isEmpty {
+            guard let asker else {
+                throw Refused(.badRequest, "The feed of all tenants has no `stream` filter.")
+            }
+            scope = try worker.resolveWide(asker.tenant, stream: name, topic: [UInt8(ascii: "*")])
+        }
         let place = lastEvent.flatMap { $0.isEmpty ? nil : $0 } ?? call.parameter("after") ?? []
-        guard let start = FeedStart(text: place) else {
+        let own: FeedStart? = FeedStart(text: place)
+        let all: FeedStart? = AllTenantsCursor.start(
+            Array(place.prefix { $0 != FeedStart.sealMark })
+        )
+        guard let start = asker == nil ? all : own else {
             throw Refused(
                 .badRequest,
-                "`after` is not a valid cursor. Send the last cursor you received, unchanged."
+                own == nil && all == nil || place.first == FeedStart.sealMark
+                    ? "`after` is not a valid cursor. Send the last cursor you received, unchanged."
+                    : "`after` is a cursor of another feed. A tenant's feed and the feed of all "
+                        + "tenants do not share cursors."
             )
         }
         guard let wait = seconds(call.parameter("wait") ?? []) else {
@@ -189,12 +204,12 @@ package final class FeedService {
         }
         let now: Instant = clock()
         var follower = Follower(
-            tenant: asker.tenant.id,
-            principal: asker.key.principal,
+            tenant: key.tenant,
+            principal: key.principal,
             form: isEvents ? .events : .lines,
             reader: FeedReader(
                 start,
-                tenant: asker.tenant.id,
+                tenant: asker?.tenant.id,
                 stream: scope.stream == .any ? nil : scope.stream,
                 nowNanos: now.bootNanos,
                 feedEnd: worker.view.feedEnd
@@ -293,7 +308,8 @@ package final class FeedService {
         _ now: Instant,
         _ share: Int
     ) -> Bool {
-        guard let tenant = tenant(of: one) else {
+        let tenant: KnownTenant? = self.tenant(of: one)
+        guard tenant != nil || mayReadAllTenants(one) else {
             worker.abortHTTP(exchange, hasBegun: one.hasBegun)
             return true
         }
@@ -307,6 +323,7 @@ package final class FeedService {
         var addresses: [[UInt8]?] = []
         if isFresh {
             do {
+                let before: FeedReader = one.reader
                 progress = try one.reader.read(
                     followers.feed,
                     &worker.view,
@@ -314,13 +331,17 @@ package final class FeedService {
                     limit: share,
                     into: &told
                 )
+                if tenant == nil, !prepareForAllTenants(&told, &one, now) {
+                    (one.reader, progress) = (before, .waits)
+                    told.removeAll()
+                }
                 isBehind = try followers.feed.isBehind(
                     after: progress,
                     &worker.view,
                     boundNanos: worker.config.stalenessBoundNanos,
                     now: now
                 )
-                if one.includesAddresses {
+                if one.includesAddresses, let tenant {
                     if !told.isEmpty { try worker.requireLeaseForAddresses() }
                     addresses = try told.map {
                         try worker.storedAddress(of: $0.key.person, tenant, feed: followers.feed)
@@ -364,15 +385,18 @@ package final class FeedService {
         }
         let seconds = now.wallMillis / 1_000
         for (at, mark) in told.enumerated() {
-            if one.isEvents { bytes.append(event: nil, id: mark.cursor.text) }
             // An exception that cannot be judged is told as inactive, which suppresses.
             let isActive = try? worker.view.isActiveException(
                 mark.key,
                 mark.mark,
                 atSeconds: seconds
             )
-            var row = ChangeRow(mark, tenant, atSeconds: seconds, isActive: isActive == true)
+            var row: ChangeRow =
+                tenant == nil
+                ? rowForAllTenants(mark, atSeconds: seconds, isActive: isActive == true)
+                : ChangeRow(mark, tenant, atSeconds: seconds, isActive: isActive == true)
             if one.includesAddresses { row.add(address: addresses[at]) }
+            if one.isEvents { bytes.append(event: nil, id: row.cursor) }
             bytes.append(row)
             if one.isEvents { bytes.append(0x0A) }
         }
@@ -388,7 +412,10 @@ package final class FeedService {
         let isDue = one.isEvents && now.bootNanos >= one.freshNanos + Limits.feedFreshNanos
         if isOver || isDue, let cursor = one.reader.cursor {
             one.freshNanos = now.bootNanos
-            let text = cursor.text + followers.feed.seal
+            let place: String =
+                tenant == nil
+                ? AllTenantsCursor.text(cursor, listing: one.reader.listedTenant) : cursor.text
+            let text = place + followers.feed.seal
             if one.isEvents { bytes.append(event: "fresh", id: text) }
             let staleness = followers.feed.stalenessNanos(after: progress, now: now)
             bytes.append(cursor: text, stalenessNanos: staleness)

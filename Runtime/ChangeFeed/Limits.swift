@@ -23,6 +23,8 @@ enum Limits {
     static let feedLookNanos: UInt64 = 50_000_000
     /// Nanoseconds for a reader to get its place: ten rounds of questions to the voters.
     static let feedArrivalNanos: UInt64 = 5_000_000_000
+    /// Nanoseconds that a tenant's settings may take to become durable and reach a worker thread.
+    static let feedUnknownTenantNanos: UInt64 = 2_000_000_000
     /// Nanoseconds without a reader after which a loop hears no more news.
     static let feedIdleNanos: UInt64 = 60_000_000_000
     /// Bytes behind a cursor that are looked at: a dot, and 60 bytes as hexadecimal digits.

@@ -72,8 +72,9 @@ private final class ExportWait: StateJob {
             let doubt: String = "This node cannot confirm that it is up to date (\(why))"
             if allowsStale == nil { return refuse("\(doubt). Use another node.", on: worker) }
             return refuse(
-                "\(doubt), so \(staleExportWords). "
+                "\(doubt), so the export may lack recent opt-outs. "
                     + "Use another node, or pass --allow-stale (`allow_stale=true`).",
+                code: .staleExport,
                 on: worker
             )
         }
@@ -85,8 +86,9 @@ private final class ExportWait: StateJob {
         return false
     }
 
-    private func refuse(_ detail: String, on worker: WorkerContext) -> Bool {
-        worker.respond(to: caller) { $0.unavailable(detail) }
+    private func refuse(_ detail: String, code: ErrorCode? = nil, on worker: WorkerContext) -> Bool
+    {
+        worker.respond(to: caller) { $0.unavailable(detail, code: code) }
         return true
     }
 }
@@ -156,7 +158,7 @@ package struct Inclusions {
 
 extension Call {
     /// Reads `include`, which may be repeated or have commas.
-    package func inclusions(for asker: RecognisedKey) throws(Refused) -> Inclusions {
+    package func inclusions(for asker: RecognisedKey?) throws(Refused) -> Inclusions {
         var found: Inclusions = Inclusions()
         guard let fields else { return found }
         for place in fields.places where fields.isNamed(place, "include") {
@@ -171,7 +173,11 @@ extension Call {
                 }
             }
         }
-        if found.addresses { try asker.requireAddresses() }
+        guard found.addresses else { return found }
+        guard let asker else {
+            throw Refused(.forbidden, "Only a tenant's own API key can read its stored addresses.")
+        }
+        try asker.requireAddresses()
         return found
     }
 }

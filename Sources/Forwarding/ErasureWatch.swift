@@ -15,11 +15,13 @@ struct ErasureWatch {
 
     private let doors: Endpoints
     private let stream: String?
+    private let ofAllTenants: Bool
     private var cursor: String
 
-    init(_ doors: Endpoints, stream: String?, after cursor: String) {
+    init(_ doors: Endpoints, stream: String?, ofAllTenants: Bool, after cursor: String) {
         self.doors = doors
         self.stream = stream
+        self.ofAllTenants = ofAllTenants
         self.cursor = cursor
     }
 
@@ -44,8 +46,12 @@ struct ErasureWatch {
         for address in doors.addresses {
             var bytes: [UInt8] = []
             do throws(ClientError) {
-                try QuellClient(address: address, key: doors.key)
-                    .changes(after: cursor, stream: stream, waitSeconds: 0) { bytes += $0 }
+                try QuellClient(address: address, key: doors.key).changes(
+                    after: cursor,
+                    stream: stream,
+                    waitSeconds: 0,
+                    ofAllTenants: ofAllTenants
+                ) { bytes += $0 }
             } catch { continue }
             return bytes.split(separator: 0x0A).map { Array($0) }
         }

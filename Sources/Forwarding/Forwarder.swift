@@ -21,6 +21,7 @@ package final class Forwarder {
     private let doors: Endpoints
     private let state: String?
     private let stream: String?
+    private let ofAllTenants: Bool
     private let metrics: String?
     private let isJSON: Bool
     private var cursor: String
@@ -49,6 +50,7 @@ package final class Forwarder {
         to destination: any Destination,
         state: String?,
         stream: String?,
+        ofAllTenants: Bool = false,
         begin: String,
         metrics: String?,
         isJSON: Bool
@@ -57,6 +59,7 @@ package final class Forwarder {
         self.destination = destination
         self.state = destination.keepsPlace ? nil : state
         self.stream = stream
+        self.ofAllTenants = ofAllTenants
         self.metrics = metrics
         self.isJSON = isJSON
         cursor = begin
@@ -113,7 +116,7 @@ package final class Forwarder {
         limits.readBytes = 1 << 20
         while failure == nil {
             (line, isOutdated) = ([], false)
-            let includesAddresses: Bool = Date() >= nextAddressRequest
+            let includesAddresses: Bool = !ofAllTenants && Date() >= nextAddressRequest
             do throws(ClientError) {
                 if node == nil {
                     let address = doors.addresses[nodeIndex % doors.addresses.count]
@@ -125,7 +128,8 @@ package final class Forwarder {
                     waitSeconds: cursor.isEmpty || cursor == "$" ? 0 : waitSeconds,
                     includesExceptions: destination.takesExceptions,
                     includesAddresses: includesAddresses,
-                    sharesRefs: destination is FunctionDestination
+                    sharesRefs: destination is FunctionDestination,
+                    ofAllTenants: ofAllTenants
                 ) { self.take($0) }
                 list?.book.usesStoredAddresses = includesAddresses
                 break
@@ -228,7 +232,7 @@ package final class Forwarder {
     private func send(_ batch: [[UInt8]], _ place: String, behind next: String) throws -> Bool {
         var erased: Set<String> = Set(try FeedLine.erasures(in: batch).map(\.person))
         var told: [[UInt8]] = erased.isEmpty ? batch : try FeedLine.removingErasedRefs(from: batch)
-        var watch = ErasureWatch(doors, stream: stream, after: next)
+        var watch = ErasureWatch(doors, stream: stream, ofAllTenants: ofAllTenants, after: next)
         var pause = 0.5
         defer {
             destination.settled()

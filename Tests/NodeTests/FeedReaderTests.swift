@@ -141,11 +141,11 @@ private func feed(
                 _ = try reader.read(feed, &view, now: now, limit: 64, into: &told)
             }
             store.trimFeed(through: 1)
-            for _ in 0..<1_000 where try view.feedStart() == 0 {
+            for _ in 0..<1_000 where try view.feedStart(of: tenant) == 0 {
                 view.endTurn()
                 usleep(10_000)
             }
-            let first = try view.feedStart()
+            let first = try view.feedStart(of: tenant)
             #expect(first == 1)
             let rest = try read(&reader, feed, &view)
             #expect(rest.count == Int(peopleCount))

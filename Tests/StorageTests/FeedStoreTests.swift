@@ -58,6 +58,43 @@ import Testing
         _ = third.store.close(deadlineMillis: 0)
     }
 
+    @Test("the index gives all tenants' entries in log order, from any position")
+    func allTenants() throws {
+        let scratch = try Scratch()
+        let recorder = Recorder()
+        let opened = try scratch.open(recorder)
+        opened.store.joined()
+        opened.store.raise(to: Format.newest)
+        try #require(recorder.wait { $0 == .raised(file: .state, Format.newest) })
+        let last: UInt64 = 4 * UInt64(Limits.feedRunsCount)
+        let changes: [Change] = (1...last).map { (n: UInt64) -> Change in
+            let tenant: TenantID = TenantID(raw: 1 + n / 2 % 3)
+            let person: Person = Person(tenant: tenant, recipient: Recipient(high: n, low: n))
+            let time: HybridTime = HybridTime(raw: 1_700_000_000_000 << 16)
+            let body: Change.Body = .suppress(
+                MarkKey(person: person, scope: .tenant, reason: .unsubscribe),
+                SuppressingDot(dot: dot(n), time: time, source: .page)
+            )
+            return Change(dot: dot(n), time: time, body: body)
+        }
+        #expect(opened.store.append(LogBatch(firstSequence: 1, changes: changes)))
+        try checkpoint(opened, recorder, last)
+        var reader = try opened.store.reader()
+        try reader.renew()
+        for start in 1...last {
+            var found: [FeedEntry] = []
+            let isEnd: Bool = try reader.forEachFeedEntry(from: start) { _, entry in
+                found.append(entry)
+                return found.count < 5
+            }
+            let wanted: [FeedEntry] = (start...last).prefix(5).map { FeedEntry.write(dot($0)) }
+            #expect(found == wanted)
+            #expect(isEnd == (wanted.count < 5))
+        }
+        reader.reset()
+        _ = opened.store.close(deadlineMillis: 0)
+    }
+
     @Test("what is trimmed is gone for every tenant, and the rest stays")
     func trimming() throws {
         let scratch = try Scratch()

@@ -412,10 +412,10 @@ class AsyncClient:
         return Awaited(work())
 
     async def events(
-            self, *, after: Optional[str] = None,
-            stream: Optional[str] = None, addresses: bool = False) -> AsyncGenerator[Event, None]:
+            self, *, after: Optional[str] = None, stream: Optional[str] = None,
+            addresses: bool = False, all_tenants: bool = False) -> AsyncGenerator[Event, None]:
         """As `changes`, with a `Fresh` event after each second without a change."""
-        feed = self._feed(after, stream, addresses)
+        feed = self._feed(after, stream, addresses, all_tenants)
         try:
             while True:
                 for event in await feed.read():
@@ -424,14 +424,16 @@ class AsyncClient:
             feed.close()
 
     async def changes(
-            self, *, after: Optional[str] = None,
-            stream: Optional[str] = None, addresses: bool = False) -> AsyncGenerator[Change, None]:
+            self, *, after: Optional[str] = None, stream: Optional[str] = None,
+            addresses: bool = False, all_tenants: bool = False) -> AsyncGenerator[Change, None]:
         """The change feed, without an end, from whichever nodes are available.
 
         `after` is the last `cursor` that you processed. Without one, all current records come
         first; with `"$"`, only future changes. Raises `QuellError` for a wrong key or stream.
+        `all_tenants` reads every tenant's changes, and needs an API key of scope `feed`.
         """
-        events = self.events(after=after, stream=stream, addresses=addresses)
+        events = self.events(
+            after=after, stream=stream, addresses=addresses, all_tenants=all_tenants)
         try:
             async for event in events:
                 if isinstance(event, Change):
@@ -451,8 +453,10 @@ class AsyncClient:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    def _feed(self, after: Optional[str], stream: Optional[str], addresses: bool) -> Feed:
-        return Feed(self._nodes.all, after, stream, addresses)
+    def _feed(
+            self, after: Optional[str], stream: Optional[str], addresses: bool,
+            all_tenants: bool) -> Feed:
+        return Feed(self._nodes.all, after, stream, addresses, all_tenants)
 
     async def _joined(
             self, joiner: Joiner[Question, Any, Result], question: Question,

@@ -48,12 +48,14 @@ class Change(ChangeFields):
     `person` is the recipient hash. `suppressed` is false if a consent removed this suppression;
     the recipient may have others. Store `cursor` after you have processed the change. `feedback`
     is what the recipient said about the opt-out, and `domain` is set for a domain rule.
-    `address` is the stored address, if you passed `addresses=True` and Quell has it.
+    `address` is the stored address, if you passed `addresses=True` and Quell has it. `tenant` is
+    the tenant's name, if you passed `all_tenants=True`.
     """
 
     feedback: Optional[str] = None
     domain: Optional[str] = None
     address: Optional[str] = None
+    tenant: Optional[str] = None
 
 
 class Fresh(NamedTuple):
@@ -122,14 +124,15 @@ class Feed:
 
     def __init__(
             self, nodes: List[Node], after: Optional[str], stream: Optional[str],
-            addresses: bool = False) -> None:
+            addresses: bool = False, all_tenants: bool = False) -> None:
         self._nodes, self._after, self._failures = nodes, after or "0", 0
         if not (self._after.isascii() and self._after.isprintable()):
             raise ValueError("`after` is not a cursor")
         query = {} if stream is None else {"stream": stream}
         if addresses:
             query["include"] = "addresses"
-        self._path = "/v1/changes?" + urllib.parse.urlencode(query)
+        self._path = "/v1/changes/all?" if all_tenants else "/v1/changes?"
+        self._path += urllib.parse.urlencode(query)
         self._response: Optional[Response] = None
         self._unread = b""
 
@@ -182,5 +185,5 @@ def read_event(text: bytes) -> Optional[Event]:
     except (ValueError, RecursionError, KeyError, TypeError):
         raise Unusable("a change cannot be read") from None
     change.feedback, change.domain = found.get("feedback"), found.get("domain")
-    change.address = found.get("address")
+    change.address, change.tenant = found.get("address"), found.get("tenant")
     return change

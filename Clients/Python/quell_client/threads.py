@@ -303,10 +303,10 @@ class Client:
 
     def events(
             self, *, after: Optional[str] = None, stream: Optional[str] = None,
-            addresses: bool = False) -> Iterator[Event]:
+            addresses: bool = False, all_tenants: bool = False) -> Iterator[Event]:
         """As `changes`, with a `Fresh` event after each second without a change."""
         background = self._background()
-        feed = background.client._feed(after, stream, addresses)
+        feed = background.client._feed(after, stream, addresses, all_tenants)
         try:
             while True:
                 yield from background.run(lambda _: feed.read())
@@ -315,14 +315,16 @@ class Client:
 
     def changes(
             self, *, after: Optional[str] = None, stream: Optional[str] = None,
-            addresses: bool = False) -> Iterator[Change]:
+            addresses: bool = False, all_tenants: bool = False) -> Iterator[Change]:
         """What changes, without an end, over whichever nodes are there.
 
         `after` is the `cursor` of the last change that was dealt with. Without one the present
         state comes first; with `"$"` only what comes from now on. Blocks while nothing changes.
-        Raises `QuellError` where the key or a name is wrong.
+        Raises `QuellError` where the key or a name is wrong. `all_tenants` reads every tenant's
+        changes, and needs an API key of scope `feed`.
         """
-        for event in self.events(after=after, stream=stream, addresses=addresses):
+        for event in self.events(
+                after=after, stream=stream, addresses=addresses, all_tenants=all_tenants):
             if isinstance(event, Change):
                 yield event
 

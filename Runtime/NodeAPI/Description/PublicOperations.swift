@@ -163,6 +163,7 @@ extension PublicRoute: DescribedRoutes {
         case .recipients: .recipients
         case .fillAddresses: .fillAddresses
         case .changes: .changes
+        case .allChanges: .allChanges
         case .announceForwarder: .announceForwarder
         case .importEchoes: Operation.importEchoes.readOnly
         case .forwardFunction:
@@ -316,6 +317,17 @@ extension Operation {
         as: "application/x-ndjson",
         .notFound,
         .conflict
+    ).with { $0.answer.append(("text/event-stream", .text)) }
+
+    fileprivate static let allChanges = Operation(
+        "Read the change feed of all tenants. Each entry also has `tenant`.",
+        query: [
+            Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
+            Parameter("refs", .words(["recipient"]), "Fill in `ref` from other records."),
+            Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
+            Parameter("include", .words(["exceptions"]), "Also list exceptions."),
+        ],
+        as: "application/x-ndjson"
     ).with { $0.answer.append(("text/event-stream", .text)) }
 
     fileprivate static let importList = Operation(

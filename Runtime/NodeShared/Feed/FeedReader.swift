@@ -40,6 +40,8 @@ package enum FeedStart: Equatable {
     case end
     /// The reader resumes after this cursor.
     case behind(FeedCursor)
+    /// A reader of all tenants resumes after this cursor, among this tenant's current records.
+    case listing(FeedCursor, TenantID)
 }
 
 /// One reader's position in the feed.
@@ -61,6 +63,7 @@ package struct FeedReader {
         /// the current records.
         let needs: UInt64
         var after: MarkKey?
+        var tenant: TenantID = TenantID(raw: 0)
         var person: UInt64
         /// The number of records seen so far whose recipient hash begins with `person`.
         var seen = 0
@@ -75,7 +78,8 @@ package struct FeedReader {
         case lines(FeedLine)
     }
 
-    private let tenant: TenantID
+    /// The only tenant to report on; nil to report on all tenants.
+    private let tenant: TenantID?
     /// The only stream of mail to report on; nil to report on all streams.
     private let stream: StreamID?
     /// Whether to report exceptions: consents that allow one topic or stream despite a wider
@@ -108,7 +112,7 @@ package struct FeedReader {
 
     package init(
         _ start: FeedStart,
-        tenant: TenantID,
+        tenant: TenantID?,
         stream: StreamID?,
         nowNanos: UInt64,
         feedEnd: UInt64,
@@ -130,6 +134,11 @@ package struct FeedReader {
     /// Whether the reader is receiving the current records, which precede the changes.
     package var isListing: Bool {
         if case .state = stage { true } else { false }
+    }
+
+    /// The tenant to which a cursor among the current records refers; 0 precedes all tenants.
+    package var listedTenant: TenantID {
+        if case .state(let walk) = stage { walk.tenant } else { TenantID(raw: 0) }
     }
 
     /// The reader's position; nil until `hasArrived`.
@@ -165,7 +174,7 @@ package struct FeedReader {
             // The changes that this slow reader needs were deleted from the feed, so it starts
             // again with all current records.
             if feed.changes(from: line) == nil,
-                try line < FeedLine(through: view.feedStart())
+                try line < FeedLine(through: view.feedStart(of: tenant))
             {
                 stage = .arriving(.state, sinceNanos: 0)
                 return .more
@@ -233,7 +242,7 @@ package struct FeedReader {
         _ own: Origin,
         _ now: Instant
     ) throws -> Progress {
-        let first = try view.feedStart()
+        let first = try view.feedStart(of: tenant)
         if case .behind(let cursor) = start, let line = cursor.line(in: own, through: through),
             line >= FeedLine(through: first)
         {
@@ -243,8 +252,13 @@ package struct FeedReader {
             return .more
         }
         guard let asOf = feed.asOfNanos, asOf >= sinceNanos else { return .waits }
-        if case .behind(let cursor) = start, let row = feed.cuts.find(cursor.cut), row.low >= first
-        {
+        let resumed: (FeedCursor, TenantID)? =
+            switch start {
+            case .behind(let cursor): (cursor, tenant ?? TenantID(raw: 0))
+            case .listing(let cursor, let listed): (cursor, listed)
+            case .state, .end: nil
+            }
+        if let (cursor, listed) = resumed, let row = feed.cuts.find(cursor.cut), row.low >= first {
             cut = FeedCut(cursor.cut, low: row.low, high: row.high, millis: row.millis)
             guard case .state(let place) = cursor.place else {
                 stage = .lines(FeedLine(through: row.low))
@@ -255,9 +269,10 @@ package struct FeedReader {
             // gets those writes later, as changes.
             cut = row
             var walk = Walk(cut: row, needs: max(row.high, through), person: place.person)
+            walk.tenant = listed
             walk.after = MarkKey(
                 person: Person(
-                    tenant: tenant,
+                    tenant: listed,
                     recipient: Recipient(high: place.person << 14, low: 0)
                 ),
                 scope: .tenant,
@@ -268,10 +283,12 @@ package struct FeedReader {
             return .more
         }
         // The reader needs a resume point from which to follow changes, so wait until this node has
-        // one.
-        guard let row = feed.cuts.known(through: through, nowMillis: now.wallMillis),
-            row.low >= first
-        else { return .waits }
+        // one. Just after an upgrade, the preferred one can precede the index of all tenants.
+        var best: FeedCut? = feed.cuts.known(through: through, nowMillis: now.wallMillis)
+        if tenant == nil, best?.low ?? 0 < first {
+            best = feed.cuts.rows.filter { $0.high <= through }.max { $0.low < $1.low }
+        }
+        guard let row = best, row.low >= first else { return .waits }
         if case .end = start {
             // `row` may include writes that the reader has yet to receive. Without an earlier
             // resume point, name the empty set, from which another node sends everything.
@@ -303,6 +320,9 @@ package struct FeedReader {
         try view.forEachMark(of: tenant, after: walk.after, limit: limit) { key, mark in
             count += 1
             walk.after = key
+            if key.person.tenant != walk.tenant {
+                (walk.tenant, walk.seen, walk.skips) = (key.person.tenant, 0, nil)
+            }
             let person = PersonPlace.bits(of: key.person.recipient)
             walk.seen = person == walk.person ? walk.seen + 1 : 1
             walk.person = person
@@ -482,7 +502,7 @@ package struct FeedReader {
     ///
     /// The tenant must be checked, because the changes in memory belong to all tenants.
     private func isWanted(_ key: MarkKey) -> Bool {
-        guard key.person.tenant == tenant else { return false }
+        guard tenant == nil || key.person.tenant == tenant else { return false }
         if key.reason.holdsOnlyConsents, !(includesExceptions && key.reason.isException) {
             return false
         }
@@ -495,9 +515,9 @@ extension Change {
     /// not, because it must first become durable.
     ///
     /// All records of a change belong to one tenant, so checking the first is enough.
-    fileprivate func isTold(to tenant: TenantID) -> Bool {
+    fileprivate func isTold(to tenant: TenantID?) -> Bool {
         if case .consent = body { return false }
-        return markCount > 0 && markKey(0).person.tenant == tenant
+        return markCount > 0 && (tenant == nil || markKey(0).person.tenant == tenant)
     }
 }
 
@@ -575,7 +595,7 @@ extension View {
     fileprivate mutating func keys(of entry: FeedEntry) throws -> [MarkKey] {
         switch entry {
         case .mark(let key): return [key]
-        case .consent: return []
+        case .consent, .purged: return []
         case .write(let dot):
             switch try target(of: dot) {
             case .mark(let key): return [key]

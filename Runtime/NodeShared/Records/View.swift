@@ -30,6 +30,9 @@ package struct View: ~Copyable {
     private var taken: MarkMemory?
     private let boundNanos: UInt64
     private var crossCheck = FilterCrossCheck()
+    private var purged: PurgeOrders = PurgeOrders()
+    /// The last tenant that was found not to be purged; 0 is no tenant's ID.
+    private var unpurged: TenantID = TenantID(raw: 0)
     /// The keys that a lookup found; kept for its capacity.
     private var foundKeys: [MarkKey] = []
 
@@ -76,7 +79,22 @@ package struct View: ~Copyable {
     package var isFull: Bool { overlay.isFull }
 
     /// The streams and topics that there are.
-    package mutating func adopt(_ catalog: Catalog) { crossCheck.catalog = catalog }
+    package mutating func adopt(_ catalog: Catalog) {
+        crossCheck.catalog = catalog
+        (purged, unpurged) = (catalog.purged, TenantID(raw: 0))
+        door?.purgedCount.store(catalog.purgedTenants.count, ordering: .releasing)
+    }
+
+    /// Whether a recipient's records may have been deleted with their tenant.
+    ///
+    /// A request that found its tenant before the purge may still be running, and must not allow.
+    @inline(__always)
+    private mutating func isPurged(_ person: Person) -> Bool {
+        if person.tenant == unpurged { return false }
+        if purged.contains(person.tenant) { return true }
+        unpurged = person.tenant
+        return false
+    }
 
     /// Whether every other node can decode a record; until then it counts as damaged towards them.
     func maySend(_ mark: Mark) -> Bool {
@@ -170,7 +188,7 @@ package struct View: ~Copyable {
 
     /// Walks some marks of a tenant behind a key, as the state has them.
     package mutating func forEachMark(
-        of tenant: TenantID,
+        of tenant: TenantID?,
         after last: MarkKey?,
         limit: Int,
         _ body: (MarkKey, Mark?) -> Void
@@ -192,12 +210,13 @@ package struct View: ~Copyable {
             bytes: request.bytes
         )
         let held = try reader.heldSet()
-        var assembly = PageAssembly(request, held: held, isDamaged: isDamaged)
+        var assembly = PageAssembly(request, held: held, isDamaged: isDamaged, purged: purged)
         var lostBudget = Limits.lostPerPageCount
         var hasIntactSettings: Bool? = isDamaged ? false : nil
         while let dot = assembly.next {
             switch try reader.target(of: dot) {
             case .mark(let key):
+                if assembly.takesOrder(of: key.person.tenant) { continue }
                 if key.reason.holdsOnlyConsents, !isDamaged, let whole = try consent(dot, of: key) {
                     assembly.take(whole)
                     continue
@@ -212,6 +231,7 @@ package struct View: ~Copyable {
                     assembly.skipDamaged()
                 }
             case .register(let name):
+                if assembly.takesOrder(of: purged.purgedOwner(ofSetting: name)) { continue }
                 if let register = try reader.register(name) {
                     assembly.take(.register(register))
                 } else {
@@ -333,6 +353,10 @@ package struct View: ~Copyable {
                 decisions.append(.deny)
                 continue
             }
+            if isPurged(query.person) {
+                decisions.append(.unknown)
+                continue
+            }
             // One branch, which is seldom taken: who is denied cannot be guessed.
             let answer = memory.filter.probe(query)
             var decision = answer == .absent ? known : .deny
@@ -397,6 +421,7 @@ package struct View: ~Copyable {
 
     @inline(__always)
     private mutating func verdict(ofOneHash query: Query, now: Instant) -> Verdict {
+        if isPurged(query.person) { return .unknown }
         let memory = memory()
         let answer = memory.filter.probe(query)
         guard answer == .absent else { return asked(query, memory, answer, now: now) }
@@ -422,6 +447,10 @@ package struct View: ~Copyable {
         for query in queries {
             guard let query else {
                 verdicts.append((Verdict(decision: .deny), false))
+                continue
+            }
+            if isPurged(query.person) {
+                verdicts.append((Verdict.unknown, true))
                 continue
             }
             var answer: FilterAnswer = filter.probe(query)
@@ -516,6 +545,7 @@ package struct View: ~Copyable {
         hasCorruptRecord: Bool,
         now: Instant
     ) -> RecordsState {
+        if isPurged(query.person) { return .undecided }
         let filter = memory().filter
         let entries = crossCheck.entries(for: query, in: filter)
         return crossCheck.judge(
@@ -562,19 +592,21 @@ package struct View: ~Copyable {
         return reader.watermark
     }
 
-    /// The feed has all that came after this local sequence.
-    mutating func feedStart() throws(StorageError) -> UInt64 {
+    /// The feed of a tenant, or with nil of all tenants, has every change after this sequence.
+    mutating func feedStart(of tenant: TenantID?) throws(StorageError) -> UInt64 {
         try renew()
+        if tenant == nil { return try reader.feedIndexStart() }
         return try reader.feedStart()
     }
 
-    /// Walks a tenant's part of the feed, as far as the state has it.
+    /// Walks a tenant's part of the feed, or with nil all of it, as far as the state has it.
     mutating func forEachFeedEntry(
-        of tenant: TenantID,
+        of tenant: TenantID?,
         from start: UInt64,
         _ body: (UInt64, FeedEntry) -> Bool
     ) throws(StorageError) -> Bool {
         try renew()
+        guard let tenant else { return try reader.forEachFeedEntry(from: start, body) }
         return try reader.forEachFeedEntry(of: tenant, from: start, body)
     }
 

@@ -218,10 +218,21 @@ final class PublicService: HTTPService {
                     into: &answer
                 )
             }
-            if route == .changes, let asker {
-                let isEvents = head.wantsEvents(in: bytes)
-                let last = head.value(of: "last-event-id", in: bytes)
-                return try feed.follow(call, by: asker, exchange, isEvents, last, into: &answer)
+            if route == .changes || route == .allChanges {
+                let text: [UInt8]? = head.bearer(in: bytes)
+                let key: KnownKey = try asker?.key ?? feedKey(text)
+                if asker == nil, let refusal = key.refusal(at: worker.now()) {
+                    throw refusal.refused
+                }
+                return try feed.follow(
+                    call,
+                    with: key,
+                    by: asker,
+                    exchange,
+                    head.wantsEvents(in: bytes),
+                    head.value(of: "last-event-id", in: bytes),
+                    into: &answer
+                )
             }
             if let asker { return try serve(route, call, by: asker, exchange, into: &answer) }
             return try serve(route, call, exchange, into: &answer)
@@ -382,7 +393,8 @@ final class PublicService: HTTPService {
                 return undo
             }
             throw Refused(.badRequest, "Send the list as the request's body.")
-        case .optOut, .changes, .function, .functionMethods, .live, .ready, .openAPI, .proof:
+        case .optOut, .changes, .allChanges, .function, .functionMethods, .live, .ready, .openAPI,
+            .proof:
             throw Refused.noPath
         }
         return .answered
@@ -400,11 +412,13 @@ final class PublicService: HTTPService {
         var asker: RecognisedKey?
         switch route.row.access {
         case .anybody, .link: break
+        case .key where route == .allChanges: _ = try feedKey(head.bearer(in: bytes))
         case .key(let scope, let narrower):
             asker = try authorize(head.bearer(in: bytes), scope, or: narrower)
         case .staging(let scope, let narrower):
             asker = try staging(head, bytes, scope, or: narrower)
-        case .admin, .viewing, .supporting, .listingAddresses, .deploying, .deployer: throw .noPath
+        case .admin, .viewing, .supporting, .listingAddresses, .deploying, .deployer, .signingUp:
+            throw .noPath
         }
         try route.refuseOthers(head.method, path)
         return (route, asker)
@@ -467,6 +481,27 @@ final class PublicService: HTTPService {
         return asker
     }
 
+    /// Checks a key of scope `feed`, which belongs to no tenant.
+    private func feedKey(_ text: [UInt8]?) throws(Refused) -> KnownKey {
+        guard let text, let presented = ApiKey(text: text.span),
+            let key = worker.catalog.key(hash: presented.hash), key.tenant == .everybody,
+            key.scopes.union(key.asleep).contains(.feed)
+        else {
+            // Throws the usual refusal for a missing key, an unknown one or a tenant's.
+            _ = try authorize(text, .feed, or: nil)
+            throw Refused(.forbidden, "A tenant's API key cannot read other tenants' changes.")
+        }
+        if let expiry = key.expiry(at: worker.now()) { throw expiry.refused }
+        guard key.scopes.contains(.feed) else {
+            throw Refused(
+                .forbidden,
+                "This cluster was restored from a backup, or is held. This API key works again "
+                    + "after an admin runs `quell recover accept`."
+            )
+        }
+        return key
+    }
+
     /// Whose key a request brings that needs none; nil for none, and for one that opens nothing.
     private func presented(_ text: [UInt8]?) -> RecognisedKey? {
         guard let text else { return nil }
@@ -522,6 +557,7 @@ final class PublicService: HTTPService {
 extension Refused {
     static let noPath = Refused(
         .notFound,
-        "No such path on the public listener; Docs/reference/http.md lists them."
+        "No such path on the public listener; Docs/reference/http.md lists them.",
+        code: .unknownPath
     )
 }

@@ -14,6 +14,7 @@ import NodeCatalog
 import NodeShared
 import Records
 import Servers
+import Suppression
 import Wire
 import WorkerCore
 
@@ -66,8 +67,8 @@ extension PublicService {
     }
 
     private func isValid(_ principal: UInt64) -> Bool {
-        worker.unexpiredKey(principal).flatMap { worker.catalog.tenant($0.tenant) }?
-            .isDeleted == false
+        guard let key = worker.unexpiredKey(principal) else { return false }
+        return key.tenant == .everybody || worker.catalog.tenant(key.tenant)?.isDeleted == false
     }
 
     /// A response that has begun is cut off, so that the client cannot take it for complete.

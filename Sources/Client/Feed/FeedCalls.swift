@@ -17,6 +17,7 @@ extension QuellClient {
         includesExceptions: Bool = false,
         includesAddresses: Bool = false,
         sharesRefs: Bool = false,
+        ofAllTenants: Bool = false,
         _ take: @escaping ([UInt8]) -> Void
     ) throws(ClientError) {
         var query: [(StaticString, String)] = [("after", cursor), ("wait", "\(waitSeconds)s")]
@@ -25,7 +26,11 @@ extension QuellClient {
         if includesAddresses { included.append("addresses") }
         if !included.isEmpty { query.append(("include", included.joined(separator: ","))) }
         if sharesRefs { query.append(("refs", "recipient")) }
-        let answer = try exchange(Request(.get, "/v1/changes", query: query), streaming: take)
+        let request: Request =
+            ofAllTenants
+            ? Request(.get, "/v1/changes/all", query: query)
+            : Request(.get, "/v1/changes", query: query)
+        let answer = try exchange(request, streaming: take)
         guard answer.status == 200 else { throw refusal(answer) }
     }
 

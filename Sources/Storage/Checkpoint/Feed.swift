@@ -27,6 +27,8 @@ public enum FeedEntry: Equatable, Sendable {
     case consent(Dot)
     /// This mark, whatever changed in it.
     case mark(MarkKey)
+    /// Stands for entries that the index names, but that a purge of their tenant has deleted.
+    case purged
 }
 
 extension FeedEntry {
@@ -84,6 +86,7 @@ private struct FeedRecord {
             bytes.append(Kind.mark.rawValue)
             bytes.append(bigEndian: sequence)
             key.encode(into: &bytes)
+        case .purged: break
         }
     }
 
@@ -185,6 +188,7 @@ extension Checkpoint {
         var late = self.late
         var isOther = false
         var records: [TenantID: FeedRecord] = [:]
+        var index: FeedIndex = FeedIndex()
         for logged in changes {
             let change: Change = logged.change
             guard let key = change.markCount > 0 ? change.markKey(0) : change.amendedKey,
@@ -198,6 +202,7 @@ extension Checkpoint {
                 for dot in merged.dots where late.removeValue(forKey: dot) != nil { isOther = true }
             }
             let tenant = key.person.tenant
+            index.append(tenant, at: logged.sequence)
             records[tenant, default: FeedRecord()].append(entry, at: logged.sequence)
             if let full = records[tenant], full.runsCount >= Limits.feedRunsCount {
                 try put(full, of: tenant, transaction)
@@ -205,19 +210,23 @@ extension Checkpoint {
             }
         }
         for (tenant, rest) in records { try put(rest, of: tenant, transaction) }
-        if isOther {
-            var value: [UInt8] = []
-            for (dot, key) in late.prefix(Limits.lateConsentsCount) {
-                dot.encode(into: &value)
-                key.encode(into: &value)
-            }
-            try transaction.put(
-                Record(key: MetaName.feedLate.key, value: value),
-                in: tables.meta
-            )
-        }
+        try index.write(after: watermark, transaction, tables)
+        if isOther { try write(late: late, transaction) }
         try transaction.set(.feedEnd, to: through, in: tables.meta)
         return late
+    }
+
+    /// Stores the consents that the feed has yet to report.
+    func write(
+        late: [Dot: MarkKey],
+        _ transaction: borrowing WriteTransaction
+    ) throws(StorageError) {
+        var value: [UInt8] = []
+        for (dot, key) in late.prefix(Limits.lateConsentsCount) {
+            dot.encode(into: &value)
+            key.encode(into: &value)
+        }
+        try transaction.put(Record(key: MetaName.feedLate.key, value: value), in: tables.meta)
     }
 
     private mutating func put(

@@ -61,6 +61,8 @@ enum MetaName: String {
     case feedStart = "feed_start"
     /// State only: the feed has what came up to here.
     case feedEnd = "feed_end"
+    /// State only: the feed's index has what came after this number. Since format 7.
+    case feedIndexStart = "feed_index_start"
     /// State only: consents of which readers of the feed are still to be told.
     case feedLate = "feed_late"
     /// State only: where readers of other nodes go on, bytes of the shell's.

@@ -151,17 +151,18 @@ public enum StoredMark: Equatable, Sendable {
     /// Calls `body` with some marks of a tenant in key order; nil for a damaged one.
     ///
     /// - Parameters:
+    ///   - tenant: nil for all tenants, in the order of their IDs.
     ///   - last: begins behind this key; nil for the tenant's first.
     ///   - limit: fewer calls than this mean that there are no more.
     public func forEachMark(
-        of tenant: TenantID,
+        of tenant: TenantID?,
         after last: MarkKey?,
         limit: Int,
         _ body: (MarkKey, Mark?) -> Void
     ) throws(StorageError) {
         precondition(isLive, "renew before reading")
         var start: [UInt8] = []
-        if let last { last.encode(into: &start) } else { start.append(bigEndian: tenant.raw) }
+        if let last { last.encode(into: &start) } else { start.append(bigEndian: tenant?.raw ?? 0) }
         var key = unsafe MDB_val()
         var value = unsafe MDB_val()
         var code = unsafe start.withUnsafeBytes { bytes -> Int32 in
@@ -172,7 +173,12 @@ public enum StoredMark: Equatable, Sendable {
         while code == 0, count < limit {
             let keyBytes = unsafe UnsafeBufferPointer<UInt8>(key)
             let stored = unsafe keyBytes.span
-            guard stored.count >= 8, stored.word(at: 0) == tenant.raw else { return }
+            guard stored.count >= 8 else {
+                if tenant == nil { throw .corrupt("the key of a suppression record is damaged") }
+                return
+            }
+            let owner: TenantID = TenantID(raw: stored.word(at: 0))
+            guard tenant == nil || tenant == owner else { return }
             let person =
                 stored.count >= MarkKey.personBytes
                 ? Recipient(high: stored.word(at: 8), low: stored.word(at: 16))
@@ -181,7 +187,7 @@ public enum StoredMark: Equatable, Sendable {
             deliver(
                 stored,
                 unsafe valueBytes.span,
-                Person(tenant: tenant, recipient: person)
+                Person(tenant: owner, recipient: person)
             ) { found, mark in
                 guard found != last else { return }
                 count += 1

@@ -75,6 +75,8 @@ struct Forward: ParsableCommand {
     var state: String?
     @Option(name: .long, help: "Forward only suppressions that affect this stream.")
     var stream: String?
+    @Flag(name: .long, help: "Forward every tenant's changes. Needs an API key of scope `feed`.")
+    var allTenants: Bool = false
     @Flag(
         name: .long,
         help: "Forward only new changes instead of starting with all existing records."
@@ -149,6 +151,9 @@ struct Forward: ParsableCommand {
             throw ValidationError("--repair-every, --max-changes and --dry-run need --repair.")
         }
         guard !repair || service != nil else { throw ValidationError("--repair needs --service.") }
+        guard !allTenants || stream == nil && service == nil && function == nil else {
+            throw ValidationError("--all-tenants excludes --stream, --service and --function.")
+        }
         guard (attempts ?? 1) > 0 else {
             throw ValidationError("--attempts takes a number from 1.")
         }
@@ -212,6 +217,7 @@ struct Forward: ParsableCommand {
             to: try destination(doors),
             state: state,
             stream: stream,
+            ofAllTenants: allTenants,
             begin: fromNow ? "$" : "",
             metrics: metrics,
             isJSON: json

@@ -56,7 +56,7 @@ WITHOUT_CELLS = {
     "reads records, counts or history, and decides nothing": [
         "GET /v1/suppressions", "GET /v1/preferences", "GET /v1/history", "GET /v1/report",
         "GET /v1/proof", "GET /v1/counts", "GET /v1/events", "GET /v1/observations", "RESP XRANGE",
-        "RESP XREAD", "POST /v1/import/echoes"],
+        "RESP XREAD", "POST /v1/import/echoes", "GET /v1/changes/all"],
     "computes a link or a hash, and stores nothing": [
         "POST /v1/links", "POST /v1/preferences/links", "POST /v1/people", "POST /v1/import/order"],
     "writes, but no suppression record": ["POST /v1/addresses", "POST /v1/changes/forwarder"],
