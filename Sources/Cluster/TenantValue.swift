@@ -7,7 +7,7 @@
 //     soft-bounces/T     count u8, 0 for off | window in days u16
 //     labels/T/S/P       stream u32 | topic u32 | JSON
 //     addresses/T        on u8 | cutoff in milliseconds u64
-//     essential/T/S      stream u32 | on u8
+//     FLAG/T/S           stream u32 | on u8; for each `StreamFlag`, such as `essential`
 
 public import Suppression
 
@@ -25,14 +25,39 @@ public enum TenantValue: Equatable, Sendable {
     case labels(Scope, json: [UInt8])
     /// Whether it stores its recipients' addresses.
     case addresses(AddressStorage)
-    /// Whether one of its transactional streams is essential. Since format 6.
-    case essential(StreamID, isOn: Bool)
+    /// Whether one of its streams has a flag.
+    case streamFlag(StreamFlag, StreamID, isOn: Bool)
 
     /// The settings, by the word that starts a register's name and ends the admin route's path.
-    public enum Kind: String, CaseIterable, Sendable {
-        case domains, pages, retention
-        case softBounces = "soft-bounces"
-        case labels, addresses, essential
+    public enum Kind: RawRepresentable, CaseIterable, Hashable, Sendable {
+        case domains, pages, retention, softBounces, labels, addresses
+        case streamFlag(StreamFlag)
+
+        /// In the order of the OpenAPI description.
+        public static let allCases: [Kind] =
+            [.domains, .pages, .retention, .softBounces, .labels, .addresses]
+            + StreamFlag.allCases.map(Kind.streamFlag)
+
+        /// That word.
+        public var rawValue: String {
+            switch self {
+            case .domains: "domains"
+            case .pages: "pages"
+            case .retention: "retention"
+            case .softBounces: "soft-bounces"
+            case .labels: "labels"
+            case .addresses: "addresses"
+            case .streamFlag(let flag): flag.rawValue
+            }
+        }
+
+        /// The setting with this word.
+        public init?(rawValue: String) {
+            guard let kind = Kind.allCases.first(where: { $0.rawValue == rawValue }) else {
+                return nil
+            }
+            self = kind
+        }
     }
 
     /// The setting that this value belongs to.
@@ -44,7 +69,7 @@ public enum TenantValue: Equatable, Sendable {
         case .softBounces: .softBounces
         case .labels: .labels
         case .addresses: .addresses
-        case .essential: .essential
+        case .streamFlag(let flag, _, _): .streamFlag(flag)
         }
     }
 
@@ -53,7 +78,7 @@ public enum TenantValue: Equatable, Sendable {
         return switch self {
         case .domains, .pages, .softBounces, .addresses: stem
         case .retention(let rule): "\(stem)/\(hexText(rule.reason.raw))"
-        case .essential(let stream, _): "\(stem)/\(hexText(stream.raw))"
+        case .streamFlag(_, let stream, _): "\(stem)/\(hexText(stream.raw))"
         case .labels(let scope, _):
             "\(stem)/\(hexText(scope.stream.raw))/\(hexText(scope.topic.raw))"
         }
@@ -72,7 +97,7 @@ public enum TenantValue: Equatable, Sendable {
         case .addresses(let storage):
             out.append(storage.isOn ? 1 : 0)
             out.append(bigEndian: storage.cutoffMillis)
-        case .essential(let stream, let isOn):
+        case .streamFlag(_, let stream, let isOn):
             out.append(bigEndian: stream.raw)
             out.append(isOn ? 1 : 0)
         case .labels(let scope, let json):
@@ -102,9 +127,9 @@ public enum TenantValue: Equatable, Sendable {
             storage.isOn = flag == 1
             storage.cutoffMillis = try cursor.u64(bytes)
             self = .addresses(storage)
-        case .essential:
+        case .streamFlag(let flag):
             let stream: StreamID = StreamID(raw: try cursor.u32(bytes))
-            self = .essential(stream, isOn: try cursor.flag(bytes))
+            self = .streamFlag(flag, stream, isOn: try cursor.flag(bytes))
         case .labels:
             let stream = StreamID(raw: try cursor.u32(bytes))
             let scope = Scope(stream: stream, topic: TopicID(raw: try cursor.u32(bytes)))

@@ -18,7 +18,7 @@ import Testing
         case .softBounces: .softBounces(SoftBounceRule(count: 3, windowDays: 60))
         case .labels: .labels(.tenant, json: Array("{}".utf8))
         case .addresses: .addresses(AddressStorage().switched(on: false, nowMillis: 7))
-        case .essential: .essential(StreamID(raw: 3), isOn: true)
+        case .streamFlag(let flag): .streamFlag(flag, StreamID(raw: 3), isOn: true)
         }
     }
 

@@ -14,7 +14,7 @@ extension TenantValue.Kind {
         case .softBounces: SoftBouncesSetting()
         case .labels: LabelsSetting()
         case .addresses: AddressesSetting()
-        case .essential: EssentialSetting()
+        case .streamFlag(let flag): StreamFlagSetting(flag: flag)
         }
     }
 }
@@ -33,7 +33,12 @@ package struct TenantSettings: Sendable {
     /// What recipients read about its streams and topics.
     package private(set) var labels: [Scope: Labels] = [:]
     package private(set) var addresses: AddressStorage = AddressStorage()
-    package private(set) var essentialStreams: Set<StreamID> = []
+    private var flagged: [StreamFlag: Set<StreamID>] = [:]
+
+    package var essentialStreams: Set<StreamID> { streams(with: .essential) }
+
+    /// Its streams that have a flag on.
+    package func streams(with flag: StreamFlag) -> Set<StreamID> { flagged[flag] ?? [] }
 
     mutating func adopt(_ value: TenantValue) throws(Refused) {
         switch value {
@@ -43,8 +48,8 @@ package struct TenantSettings: Sendable {
         case .retention(let rule): retention[rule.reason] = rule
         case .softBounces(let rule): softBounces = rule
         case .addresses(let storage): addresses = storage
-        case .essential(let stream, true): essentialStreams.insert(stream)
-        case .essential(let stream, false): essentialStreams.remove(stream)
+        case .streamFlag(let flag, let stream, true): flagged[flag, default: []].insert(stream)
+        case .streamFlag(let flag, let stream, false): flagged[flag]?.remove(stream)
         case .labels(let scope, let json): labels[scope] = Labels.stored(json)
         }
     }

@@ -1,0 +1,34 @@
+// The settings that a stream has on or off. Everything about one follows from its entry here: its
+// stored form, admin routes, OpenAPI description, audit text and key in a settings file.
+
+public import Suppression
+
+/// A setting of a stream, by its name in routes, JSON, settings files and storage.
+public enum StreamFlag: String, CaseIterable, Sendable {
+    case essential
+
+    /// What distinguishes one flag from the others.
+    public struct Definition: Sendable {
+        /// The admin route: `/v1/` and the name.
+        public let path: StaticString
+        /// Nodes refuse a change until the cluster has this feature.
+        public let feature: Feature
+        /// The only class of stream that can have it; nil for both.
+        public let streamClass: StreamClass?
+        /// Completes the sentence "Set whether".
+        public let effect: String
+    }
+
+    /// Its entry.
+    public var definition: Definition {
+        switch self {
+        case .essential:
+            Definition(
+                path: "/v1/essential",
+                feature: .essentialStreams,
+                streamClass: .transactional,
+                effect: "a transactional stream continues when a recipient unsubscribes from it"
+            )
+        }
+    }
+}
