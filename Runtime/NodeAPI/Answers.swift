@@ -23,11 +23,12 @@ extension HTTPAnswer {
         if let allowed = refused.allowed {
             methodNotAllowed(allowed)
         } else if let seconds = refused.retrySeconds {
-            problem(refused.status, "Retry-After", String(seconds), refused.detail)
+            problem(refused.status, "Retry-After", String(seconds), refused.detail, refused.code)
         } else if refused.asksForBasic {
-            problem(refused.status, "WWW-Authenticate", "Basic realm=\"quell\"", refused.detail)
+            let challenge: String = "Basic realm=\"quell\""
+            problem(refused.status, "WWW-Authenticate", challenge, refused.detail, refused.code)
         } else {
-            problem(refused.status, detail: refused.detail)
+            problem(refused.status, detail: refused.detail, code: refused.code)
         }
     }
 
@@ -37,8 +38,8 @@ extension HTTPAnswer {
     }
 
     /// 503 with Retry-After.
-    package mutating func unavailable(_ detail: String) {
-        problem(.unavailable, "Retry-After", "2", detail)
+    package mutating func unavailable(_ detail: String, code: ErrorCode? = nil) {
+        problem(.unavailable, "Retry-After", "2", detail, code)
     }
 
     /// A problem document with one more field in its head.
@@ -46,7 +47,8 @@ extension HTTPAnswer {
         _ status: HTTPStatus,
         _ name: StaticString,
         _ value: String,
-        _ detail: String
+        _ detail: String,
+        _ code: ErrorCode? = nil
     ) {
         var bytes: [UInt8] = []
         bytes.appendJSON { json in
@@ -55,6 +57,7 @@ extension HTTPAnswer {
             json.field("title", status.reason)
             json.field("status", status.code)
             json.field("detail", detail)
+            if let code { json.field("code", code.rawValue) }
             json.endObject()
         }
         start(status)

@@ -34,7 +34,7 @@ package enum Unready: Int {
         case .dataMissing: "the files in the data directory are missing"
         case .shedding: "too many changes are waiting for a checkpoint"
         case .cloned: "another node is using this node's ID; see the log"
-        case .evicted: evictedWords
+        case .evicted: "this node was evicted from the cluster; stop it"
         case .noCatalog: "no tenant, API key and token key yet"
         case .doubted:
             "no lease: this data directory has lost part of its log, or was "
@@ -65,6 +65,16 @@ package enum Unready: Int {
         case .functions: "the active `check` function has not arrived yet; see `quell fn status`"
         }
     }
+
+    /// Set for the causes that a caller acts on.
+    package var code: ErrorCode? {
+        switch self {
+        case .evicted: .evicted
+        case .doubted, .dark, .damagedAlone, .damagedSettings, .closed, .held, .accused, .witness:
+            .needsRecovery
+        default: nil
+        }
+    }
 }
 
 extension HTTPAnswer {
@@ -72,6 +82,7 @@ extension HTTPAnswer {
     package mutating func readiness(_ cause: Unready?, clusterID: UInt64) {
         start(cause == nil ? .ok : .unavailable)
         if clusterID != 0 { field("Quell-Cluster", hexText(clusterID)) }
+        if let code = cause?.code { field("Quell-Code", code.rawValue) }
         let line = cause.map { "not ready: \($0.words)\n" } ?? "ready\n"
         send("text/plain; charset=utf-8", Array(line.utf8).span)
     }

@@ -71,7 +71,11 @@ extension WorkerContext {
         // Earlier releases ignored `domain` beside an address, and such requests must still work.
         if let address {
             guard let recipient = recipient(address.span, tenant) else {
-                throw Refused(.badRequest, "`address` is not an e-mail address.")
+                throw Refused(
+                    .badRequest,
+                    "`address` is not an e-mail address.",
+                    code: .invalidAddress
+                )
             }
             let person = Person(tenant: tenant.id, recipient: recipient)
             return RecordSubject(person: person, domain: lastDomain(tenant))

@@ -29,7 +29,7 @@ extension RecordRoutes {
             throw Refused(.badRequest, "Pass ?address=ADDRESS.")
         }
         guard let recipient = worker.recipient(address.span, asker.tenant) else {
-            throw Refused(.badRequest, "`address` is not an e-mail address.")
+            throw Refused(.badRequest, "`address` is not an e-mail address.", code: .invalidAddress)
         }
         let job = ReportJob(
             exchange,

@@ -13,9 +13,18 @@ package enum UnknownPlace: Error {
     /// What an HTTP client hears.
     package var refused: Refused {
         switch self {
-        case .stream: Refused(.notFound, "Unknown stream; `quell stream list` shows them.")
+        case .stream:
+            Refused(
+                .notFound,
+                "Unknown stream; `quell stream list` shows them.",
+                code: .unknownStream
+            )
         case .topic:
-            Refused(.notFound, "Unknown topic of this stream; `quell topic list` shows them.")
+            Refused(
+                .notFound,
+                "Unknown topic of this stream; `quell topic list` shows them.",
+                code: .unknownTopic
+            )
         }
     }
 }

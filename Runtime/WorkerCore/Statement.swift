@@ -21,7 +21,11 @@ package struct StatementSigner: Sendable {
     /// - Throws: before the cluster's secret is here.
     package init(_ catalog: Catalog, node: String) throws(Refused) {
         guard let notary = catalog.notary else {
-            throw Refused(.unavailable, "This node has not joined its cluster yet; try again.")
+            throw Refused(
+                .unavailable,
+                "This node has not joined its cluster yet; try again.",
+                code: .notJoined
+            )
         }
         self.notary = notary
         head = catalog.ledgerHead

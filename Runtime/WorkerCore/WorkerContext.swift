@@ -133,7 +133,8 @@ package final class WorkerContext {
         guard cache != nil else { return }
         throw Refused(
             .unavailable,
-            "This node holds a cache only and stores no records. Use a node that holds all data."
+            "This node holds a cache only and stores no records. Use a node that holds all data.",
+            code: .cacheNode
         )
     }
 

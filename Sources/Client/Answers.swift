@@ -249,6 +249,8 @@ public struct NodeStatus: Sendable {
     public let isReady: Bool
     /// What is against sending requests there; nil for nothing.
     public let why: String?
+    /// Whether it will stay unready until an operator follows `quell recover`.
+    package let needsRecovery: Bool
     /// It holds the marks of those who are asked about, for seconds, and is no member.
     public let isCache: Bool
     /// The others have ruled it out.
@@ -285,7 +287,10 @@ public struct NodeStatus: Sendable {
         else { return nil }
         self.name = name
         self.isReady = isReady
-        why = json["why"]?.string
+        let why: String? = json["why"]?.string
+        self.why = why
+        let sent: ErrorCode? = json["why_code"]?.string.flatMap { ErrorCode(rawValue: $0) }
+        needsRecovery = (sent ?? NodeTexts.code(unreadyBecause: why ?? "")) == .needsRecovery
         isCache = json["holds"]?.string == "cache"
         isEvicted = json["evicted"]?.bool ?? false
         self.isLeaseValid = isLeaseValid

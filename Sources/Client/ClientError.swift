@@ -18,6 +18,14 @@ public enum ClientError: Error, Equatable, CustomStringConvertible {
         if case .refused(404, _, let detail) = self { detail.isEmpty } else { false }
     }
 
+    static let refusedCertificateWords: String = "its certificate is refused"
+
+    /// Whether this client did not trust the node's certificate.
+    package var isRefusedCertificate: Bool {
+        guard case .invalidAddress(let why) = self else { return false }
+        return why.firstRange(of: ClientError.refusedCertificateWords) != nil
+    }
+
     /// One line; holds no key, token or address of a person.
     public var description: String {
         switch self {

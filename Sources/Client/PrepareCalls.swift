@@ -54,9 +54,7 @@ extension QuellClient {
         let json: JSONValue
         do throws(ClientError) { json = try ask(request) } catch {
             // During an upgrade, another node may have the route.
-            guard case .refused(404, _, let detail) = error, detail.hasPrefix("No such path") else {
-                throw error
-            }
+            guard code(of: error) == .unknownPath else { throw error }
             throw .unreachable("\(authority): has no /v1/prepare; it needs Quell 0.3.0")
         }
         guard let rows = json["results"]?.array, rows.map({ $0["address"]?.string }) == addresses

@@ -23,6 +23,8 @@ public final class QuellClient {
     private var connection: Connection?
     private var buffer: [UInt8]
     private var isCancelled: Bool = false
+    /// Kept here because a further value in `ClientError.refused` would break its callers.
+    private var lastRefusal: (error: ClientError, code: ErrorCode?)?
 
     /// Prepares a client; the first call connects.
     ///
@@ -65,9 +67,27 @@ public final class QuellClient {
 
     /// What a probe such as `/livez` or `/readyz` says against its node; nil for 200.
     public func complaint(_ path: String) throws(ClientError) -> String? {
+        try probe(path)?.why
+    }
+
+    /// The same complaint, and its code.
+    package func probe(_ path: String) throws(ClientError) -> (why: String, code: ErrorCode?)? {
         let answer = try exchange(Request(.get, path))
         if answer.status == 200 { return nil }
-        return String(decoding: answer.body.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
+        let why = String(decoding: answer.body.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
+        let sent: ErrorCode? = ErrorCode(rawValue: String(decoding: answer.code, as: UTF8.self))
+        return (why, sent ?? NodeTexts.code(unreadyBecause: why))
+    }
+
+    /// The code of the error that this client's last call threw, also from a node before 0.6.0.
+    package func code(of error: ClientError) -> ErrorCode? {
+        lastRefusal?.error == error ? lastRefusal?.code : nil
+    }
+
+    /// Returns the error, for which `code(of:)` then returns this code.
+    func coded(_ error: ClientError, _ code: ErrorCode?) -> ClientError {
+        lastRefusal = (error, code)
+        return error
     }
 }
 
@@ -225,14 +245,16 @@ extension QuellClient {
         do { problem = try json(answer) } catch { problem = .null }
         let title = oneLine(problem["title"]?.string ?? "")
         let said: String = problem["detail"]?.string ?? ""
-        let detail = oneLine(answer.status == 404 ? request?.naming(in: said) ?? said : said)
+        let sent: ErrorCode? = problem["code"]?.string.flatMap { ErrorCode(rawValue: $0) }
+        let code: ErrorCode? = sent ?? NodeTexts.code(status: answer.status, detail: said)
+        let detail = oneLine(request?.naming(in: said, code: code) ?? said)
         switch answer.status {
         case 401, 403:
             let words = detail.isEmpty ? "the node refused this key" : detail
-            return .notPermitted("\(endpoint.authority): \(words)")
+            return coded(.notPermitted("\(endpoint.authority): \(words)"), code)
         default:
             let known = title.isEmpty ? "answer of \(endpoint.authority)" : title
-            return .refused(status: answer.status, title: known, detail: detail)
+            return coded(.refused(status: answer.status, title: known, detail: detail), code)
         }
     }
 

@@ -4,24 +4,23 @@
 import Wire
 
 extension Request {
-    private static let namingFields: [(noun: String, field: String)] = [
-        ("tenant", "tenant"), ("stream", "stream"), ("topic", "topic"), ("key", "id"),
-        ("key", "name"), ("secret", "id"), ("secret", "name"),
+    private static let namingFields: [ErrorCode: (noun: String, fields: [String])] = [
+        .unknownTenant: ("tenant", ["tenant"]), .unknownStream: ("stream", ["stream"]),
+        .unknownTopic: ("topic", ["topic"]), .unknownKey: ("key", ["id", "name"]),
+        .unknownSecret: ("secret", ["id", "name"]),
     ]
 
-    /// The detail of a 404, with the name that this request asked for.
-    func naming(in detail: String) -> String {
-        for (noun, field) in Request.namingFields {
-            let start: String = "Unknown \(noun)"
-            guard detail.hasPrefix(start), !detail.hasPrefix(start + " `"),
-                let name = value(of: field)
-            else { continue }
-            // Arguments in the wrong order must not put an address or a key into a log.
-            let isKey: Bool = ["qa_", "qk_", "qr_"].contains { name.hasPrefix($0) }
-            guard !isKey, name.count < 64, !name.contains("@"), !name.contains("%40") else { break }
-            return "\(start) `\(name)`\(detail.dropFirst(start.count))"
+    /// The detail of an error, with the unknown name that this request asked for.
+    func naming(in detail: String, code: ErrorCode?) -> String {
+        guard let code, let named = Request.namingFields[code],
+            let name = named.fields.compactMap({ value(of: $0) }).first
+        else { return detail }
+        // Arguments in the wrong order must not put an address or a key into a log.
+        let isKey: Bool = ["qa_", "qk_", "qr_"].contains { name.hasPrefix($0) }
+        guard !isKey, name.count < 64, !name.contains("@"), !name.contains("%40") else {
+            return detail
         }
-        return detail
+        return NodeTexts.inserting(name, afterUnknown: named.noun, in: detail)
     }
 
     private func value(of field: String) -> String? {

@@ -19,6 +19,12 @@ extension Failure {
         }
     }
 
+    /// The same, with the code of the error that this client threw.
+    package init(_ error: ClientError, from client: QuellClient) {
+        self.init(error)
+        errorCode = client.code(of: error)
+    }
+
     /// A list that was not read to its end; `rest` says what became of its earlier rows.
     package init(_ fault: ListFault, rest: String = "") {
         self.init(fault.needsChoice ? .usage : .rejectedRows, fault.description + rest)

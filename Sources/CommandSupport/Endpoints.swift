@@ -1,7 +1,6 @@
 // The nodes that a command may call, and how it chooses among them.
 
 package import Client
-import Foundation
 import Wire
 
 /// The addresses of one kind of listener, public or admin, and the key to send to them.
@@ -37,10 +36,10 @@ extension Endpoints {
         for (number, address) in addresses.enumerated() {
             do throws(ClientError) {
                 let client = try QuellClient(address: address, key: "", limits: Endpoints.probing)
-                guard let complaint = try client.complaint("/readyz") else {
+                guard let complaint = try client.probe("/readyz") else {
                     return Array(addresses[number...]) + unready + evicted
                 }
-                let isEvicted = complaint.hasSuffix(evictedWords)
+                let isEvicted: Bool = complaint.code == .evicted
                 if isEvicted { evicted.append(address) } else { unready.append(address) }
             } catch { unready.append(address) }
         }
@@ -53,31 +52,32 @@ extension Endpoints {
         _ body: (QuellClient) throws(ClientError) -> R
     ) throws(Failure) -> R {
         var last = "no node address is configured"
-        var ofCache: ClientError?
-        var stale: ClientError?
+        var ofCache: Failure?
+        var stale: Failure?
         for address in ordered {
+            let client: QuellClient
             do throws(ClientError) {
-                return try body(try QuellClient(address: address, key: key, limits: limits))
-            } catch {
-                switch error {
-                case .unreachable(let why): last = why
+                client = try QuellClient(address: address, key: key, limits: limits)
+            } catch { throw Failure(error) }
+            do throws(ClientError) { return try body(client) } catch {
+                let failure: Failure = Failure(error, from: client)
+                switch (error, failure.errorCode) {
+                case (.unreachable(let why), _): last = why
                 // A cache node, which has done nothing.
-                case .refused(503, _, let why) where why.contains("holds all"): ofCache = error
-                case .refused(503, _, let why) where why.contains(staleExportWords): stale = error
-                default: throw Failure(error)
+                case (_, .cacheNode?): ofCache = failure
+                case (_, .staleExport?): stale = failure
+                default: throw failure
                 }
             }
         }
-        if let stale { throw Failure(stale) }
-        if let ofCache { throw Failure(ofCache) }
+        if let failure = stale ?? ofCache { throw failure }
         throw Failure(.unreachable, "\(last); is the node running?")
     }
 }
 
 extension Endpoints {
     /// Longer than a node takes to start again.
-    private static let patienceSeconds = 30.0
-    private static let pauseSeconds = 0.5
+    private static let patience: Duration = .seconds(30)
 
     /// Runs a call on the first node that can be reached, and waits for one: a node that restarts
     /// costs a list some seconds and not its end.
@@ -89,11 +89,10 @@ extension Endpoints {
         _ call: (QuellClient) throws(ClientError) -> R
     ) throws(Failure) -> R {
         var last = Failure(.unreachable, "no node address is configured")
-        let began = Date()
         var hasSaid = false
         // Where nodes are reached and cannot store, each has waited for a minute already.
-        while Date().timeIntervalSince(began) < Endpoints.patienceSeconds {
-            if !isWanted() { throw last }
+        for round in Polling(for: Endpoints.patience, every: .milliseconds(500)) {
+            if round.isLate || !isWanted() { break }
             for address in addresses {
                 do throws(ClientError) {
                     var limits = ClientLimits()
@@ -114,7 +113,6 @@ extension Endpoints {
             }
             if !hasSaid { note("waiting: \(last.description)") }
             hasSaid = true
-            Thread.sleep(forTimeInterval: Endpoints.pauseSeconds)
         }
         throw last
     }

@@ -2,6 +2,7 @@
 // code.
 
 import Foundation
+package import Wire
 
 /// Exit codes (DESIGN 10.1).
 package enum FailureCode: Int32 {
@@ -21,6 +22,8 @@ package enum FailureCode: Int32 {
 package struct Failure: Error, CustomStringConvertible {
     package let code: FailureCode
     package let description: String
+    /// The code of the node's error, if it has one.
+    package var errorCode: ErrorCode?
 
     package init(_ code: FailureCode, _ line: String) {
         self.code = code

@@ -227,11 +227,13 @@ public struct HTTPAnswer {
 
     /// Completes as a problem (RFC 9457): what was wrong, and in `detail` what to do about it.
     ///
-    /// - Parameter type: a URI of the kind of problem, for programs; it is not escaped.
+    /// `type` is a URI of the kind of problem, and is not escaped. `code` is for a caller that acts
+    /// on this error.
     public mutating func problem(
         _ status: HTTPStatus,
         type: StaticString = "about:blank",
-        detail: String
+        detail: String,
+        code: ErrorCode? = nil
     ) {
         if stage == .empty { start(status) }
         if status == .unauthorized { field("WWW-Authenticate", "Bearer") }  // RFC 9110, 15.5.2
@@ -244,6 +246,10 @@ public struct HTTPAnswer {
         append(number: status.code)
         append(",\"detail\":")
         append(json: detail)
+        if let code {
+            append(",\"code\":")
+            append(json: code.rawValue)
+        }
         append("}\n")
         closeBody()
     }

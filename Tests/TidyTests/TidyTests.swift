@@ -91,6 +91,41 @@ struct TidyTests {
         #expect([reader, former].allSatisfy { ClockReaders.findings(in: $0).count == 1 })
     }
 
+    @Test("only NodeTexts.swift matches a node's English")
+    func nodeTexts() {
+        let tools: [String] = ImportTable.rows.filter { $0.layer.name == "Tools" }.map(\.folder)
+            .filter { $0.hasPrefix("Sources/") }
+        let callers: [SourceFile] = tree.files.filter { file in
+            file.isUnder("Runtime/CConsole/page") || tools.contains { file.isUnder($0) }
+        }
+        #expect(callers.contains { $0.path == "Sources/CommandSupport/Endpoints.swift" })
+        #expect(callers.contains { $0.path == "Runtime/CConsole/page/requests.js" })
+        for file in callers { expectNone(Rule.nodeTexts(file)) }
+        let bad = SourceFile(path: "Sources/quell/A.swift", text: #"node.why?.contains("a b")"#)
+        #expect(Rule.nodeTexts(bad).count == 1)
+    }
+
+    @Test("Docs/reference/http.md lists exactly the error codes")
+    func errorCodes() throws {
+        let source = try #require(tree.files.first { $0.path == "Sources/Wire/ErrorCode.swift" })
+        let page = try #require(tree.files.first { $0.path == "Docs/reference/http.md" })
+        let declared: [Substring] = source.lines.filter { $0.hasPrefix("    case ") }
+            .map { $0.split(separator: "\"").last ?? "" }
+        let listed: [Substring] = page.lines.drop { $0 != "### Error codes" }.dropFirst()
+            .prefix { !$0.hasPrefix("#") }.filter { $0.hasPrefix("| `") }
+            .map { $0.split(separator: "`")[1] }
+        #expect(!declared.isEmpty)
+        #expect(declared.sorted() == listed.sorted())
+    }
+
+    @Test("commands wait with Polling")
+    func polling() {
+        for file in tree.swift(under: "Sources/quell", "Sources/CommandSupport") {
+            expectNone(Rule.polling(file))
+        }
+        #expect(Rule.polling(SourceFile(path: "A.swift", text: "usleep(5)")).count == 1)
+    }
+
     @Test("names say what a thing is")
     func names() {
         for file in production { expectNone(Rule.names(file)) }

@@ -66,7 +66,7 @@ struct Tree {
 
     private static let endings: Set<String> = [
         "swift", "c", "h", "modulemap", "md", "yaml", "yml", "py", "sh", "service", "json", "ini",
-        "txt", "conf",
+        "txt", "conf", "js",
     ]
     private static let bareNames: Set<String> = ["Makefile", "NOTICE", "run"]
 

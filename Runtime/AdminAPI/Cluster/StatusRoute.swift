@@ -50,6 +50,7 @@ extension AdminService {
             json.field("ready", monitor.unready == nil)
             json.key("why")
             if let unready = monitor.unready { json.string(unready.words) } else { json.null() }
+            if let code = monitor.unready?.code { json.field("why_code", code.rawValue) }
             json.field("cloned", cluster.isCloned)
             json.field("evicted", cluster.isEvicted)
             json.key("lease")

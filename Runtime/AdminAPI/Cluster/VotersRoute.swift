@@ -35,7 +35,15 @@ extension AdminService {
         let next: VoterSet
         do {
             next = try cluster.voters.changed(change, among: candidates)
-        } catch { throw Refused(.conflict, error.description) }
+        } catch {
+            let code: ErrorCode? =
+                switch error {
+                case .noSlot: .unknownVoter
+                case .noNode: .nodeNotConnected
+                default: nil
+                }
+            throw Refused(.conflict, error.description, code: code)
+        }
         let words: String =
             switch change {
             case .replace(let slot, let other): "replace voter \(slot) by \(other)"

@@ -345,7 +345,11 @@ extension AdminService {
         let key = try deployerKey(text)
         let setting = Setting.deployer(publicKey: key, name: "")
         guard catalog.registers[setting.registerName] != nil else {
-            throw Refused(.notFound, "Unknown deployer key; `quell deployer list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown deployer key; `quell deployer list` shows them.",
+                code: .unknownKey
+            )
         }
         return try finish(setting.registerName, by: admin, exchange, .deployer(key, ""))
     }

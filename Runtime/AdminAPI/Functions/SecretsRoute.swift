@@ -82,7 +82,11 @@ extension AdminService {
         let name = try named(parameter(call, "name"))
         let setting = Setting.secret(place.id, name: name, sealed: [])
         guard catalog.registers[setting.registerName] != nil else {
-            throw Refused(.notFound, "Unknown secret; `quell fn secret list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown secret; `quell fn secret list` shows them.",
+                code: .unknownSecret
+            )
         }
         let users: [String] = users(ofSecret: name, of: place.id == .everybody ? nil : place.name)
         return try set(

@@ -61,7 +61,11 @@ extension AdminService {
         try catalog.require(.keyRotation)
         let keys = catalog.clusterKeys
         guard keys.named.contains(id) || keys.held.contains(where: { $0.id == id }) else {
-            throw Refused(.notFound, "Unknown key; `quell cluster-key list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown key; `quell cluster-key list` shows them.",
+                code: .unknownKey
+            )
         }
         // A node that got its file a moment ago has yet to read it, and must not be cut off.
         let cutNanos = Clock.kernelNanoseconds() + 3 * Limits.keyFileNanos

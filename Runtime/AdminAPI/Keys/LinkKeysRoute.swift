@@ -52,7 +52,13 @@ extension AdminService {
         let word = try parameter(call, "id")
         guard let id = UInt32(word, radix: 16),
             let key = tenant.ring.keys.first(where: { $0.id == id })
-        else { throw Refused(.notFound, "Unknown key; `quell link-key list` shows them.") }
+        else {
+            throw Refused(
+                .notFound,
+                "Unknown key; `quell link-key list` shows them.",
+                code: .unknownKey
+            )
+        }
         let others = tenant.ring.keys.filter { !$0.isRetired && $0.id != id }
         guard key.isRetired || !others.isEmpty else {
             throw Refused(

@@ -64,7 +64,11 @@ extension AdminService {
     /// First every tenant gets a key of the secret in use, so that none is left without one.
     private func retireLinkSecret(_ id: UInt64, by admin: AdminKey, _ exchange: Exchange) throws {
         guard let old = catalog.linkSecrets.first(where: { $0.id == id }) else {
-            throw Refused(.notFound, "Unknown secret; `quell link-secret list` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown secret; `quell link-secret list` shows them.",
+                code: .unknownSecret
+            )
         }
         guard let used = catalog.linkSecrets.used, used.id != id else {
             throw Refused(

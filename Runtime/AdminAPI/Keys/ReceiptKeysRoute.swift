@@ -58,7 +58,11 @@ extension AdminService {
     {
         let id: String = hexText(try keyID(try parameter(call, "id")))
         guard let key = catalog.receiptKeys.first(where: { $0.id == id }) else {
-            throw Refused(.notFound, "Unknown key; `quell proof keys` shows them.")
+            throw Refused(
+                .notFound,
+                "Unknown key; `quell proof keys` shows them.",
+                code: .unknownKey
+            )
         }
         guard key.publicKey != catalog.notary?.publicKey else {
             throw Refused(.conflict, "This key is in use; run `quell proof rotate` first.")

@@ -100,7 +100,11 @@ extension AdminService {
         return try whenFresh(exchange, by: admin) { service in
             let ids = service.signatories.recoveryKeys.compactMap { RecoveryLock($0)?.id }
             guard ids.contains(id) else {
-                throw Refused(.notFound, "Unknown key; `quell recovery-key list` shows them.")
+                throw Refused(
+                    .notFound,
+                    "Unknown key; `quell recovery-key list` shows them.",
+                    code: .unknownKey
+                )
             }
             guard ids.last != id else {
                 throw Refused(.conflict, "This key is in use; run `quell recovery-key add` first.")

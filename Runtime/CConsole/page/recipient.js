@@ -155,7 +155,7 @@ async function change(tenant, address, { lists, marks, singles }, result, source
           address, stream: one.stream, version: one.version, topics: { [one.topic]: true },
           evidence: chosen.evidence,
         }).catch((error) => {
-          if (!error.message.includes("is stale")) throw error;
+          if (error.code !== "stale_version") throw error;
           throw new Refused([...done, `Not resubscribed: ${scope(one)}.`,
             "The recipient has opted out since you looked them up."].join(" "));
         });

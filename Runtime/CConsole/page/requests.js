@@ -4,7 +4,12 @@
 const half = { get: () => localStorage.getItem("quell-session") ?? "" };
 
 /** What the node said no to, in its own words. */
-class Refused extends Error {}
+class Refused extends Error {
+  constructor(message, code) {
+    super(message);
+    this.code = code;
+  }
+}
 class LoggedOut extends Error {}
 
 async function ask(method, path, query = {}, body = undefined) {
@@ -21,8 +26,8 @@ async function ask(method, path, query = {}, body = undefined) {
   }
   const value = await answer.json().catch(() => ({}));
   if (answer.status === 401) throw new LoggedOut();
-  if (!answer.ok) throw new Refused(value.detail ?? `The node returned status ${answer.status}.`);
-  return value;
+  if (answer.ok) return value;
+  throw new Refused(value.detail ?? `The node returned status ${answer.status}.`, value.code);
 }
 
 const get = (path, query) => ask("GET", path, query);

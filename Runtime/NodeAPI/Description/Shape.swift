@@ -45,6 +45,11 @@ package struct Shape: Sendable {
     ])
     static let reason = words(Reason.known.compactMap(\.name)).named("Reason")
     static let scopes = list(words(KeyScopes.words.map(\.word)), 1)
+    /// No `enum`, because a generated client must accept the codes of later releases.
+    static let errorCode: Shape = text.with([
+        "description": .string("A stable name of the error. `examples` lists this release's."),
+        "examples": .array(ErrorCode.allCases.map { JSONValue.string($0.rawValue) }),
+    ])
     /// Any object.
     package static let anyObject = Shape(["type": .string("object")])
 

@@ -87,7 +87,7 @@ package struct PreferenceRoutes {
         } catch let refused as Refused where !change.unwanted.isEmpty {
             // Whatever is wrong with the rest of the request, its opt-outs are stored.
             let detail: String = refused.detail + " Only the request's valid opt-outs were stored."
-            failure = worker.retryable(Refused(refused.status, detail))
+            failure = worker.retryable(Refused(refused.status, detail, code: refused.code))
             change.wanted = []
             steps = try drafts(nothing, evidence: [])
         }
@@ -256,7 +256,8 @@ package struct PreferenceRoutes {
             throw Refused(
                 .conflict,
                 "`version` is stale: the recipient has opted out since. Get the preferences again, "
-                    + "and ask the recipient before you resubscribe."
+                    + "and ask the recipient before you resubscribe.",
+                code: .staleVersion
             )
         }
     }

@@ -150,7 +150,8 @@ struct RelayedRoutes {
         guard case .all(let staleness, _) = judged else {
             throw Refused(
                 .unavailable,
-                "This node holds a cache only. Use a node that holds all data."
+                "This node holds a cache only. Use a node that holds all data.",
+                code: .cacheNode
             )
         }
         let causes: RuleCauses = worker.functions.causes

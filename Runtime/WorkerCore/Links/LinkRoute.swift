@@ -104,7 +104,11 @@ private final class LinksJob: Job {
         for at in addresses.indices[madeCount...].prefix(Limits.linksPerTurnCount) {
             let address: [UInt8] = Array(addresses[at].utf8)
             guard maker.make(for: address.span, ref: refs?[at] ?? []) else {
-                throw Refused(.badRequest, "`addresses[\(at)]` is not an e-mail address.")
+                throw Refused(
+                    .badRequest,
+                    "`addresses[\(at)]` is not an e-mail address.",
+                    code: .invalidAddress
+                )
             }
             if at > 0 { body.append(UInt8(ascii: ",")) }
             body.appendJSON { json in

@@ -33,8 +33,7 @@ final class AudienceAsker: Sendable {
         var turn = 0
     }
 
-    private static let patienceSeconds = 10.0
-    private static let pauseSeconds = 0.25
+    private static let patience: Duration = .seconds(10)
     /// For so long a node that did not answer is asked last.
     private static let silenceSeconds = 60.0
 
@@ -77,21 +76,20 @@ final class AudienceAsker: Sendable {
     {
         var answer = AudienceAnswer(results: [])
         answer.results = people.map { left.has($0) ? .stoppedInList : .unasked }
-        let began = Date()
-        while isWanted() {
+        for round in Polling(for: AudienceAsker.patience, every: .milliseconds(250)) {
+            guard isWanted() else { break }
             for address in nodes() {
                 let open = people.indices.filter { !answer.results[$0].isKnown }
                 if open.isEmpty { return answer }
                 try ask(address, people, open, into: &answer)
             }
             if answer.results.allSatisfy(\.isKnown) { return answer }
-            let isLate = Date().timeIntervalSince(began) > AudienceAsker.patienceSeconds
+            let isLate: Bool = round.isLate
             let isOver = state.withLock { state in
                 if isLate { state.hasWaited = true }
                 return state.hasWaited
             }
             if isOver { return answer }
-            Thread.sleep(forTimeInterval: AudienceAsker.pauseSeconds)
         }
         return answer
     }

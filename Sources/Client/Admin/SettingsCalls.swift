@@ -1,6 +1,5 @@
 // The calls of `quell settings`, which treats all routes of settings alike.
 
-internal import Foundation
 package import Wire
 
 /// Active suppressions of one scope; a scope can have several totals, which add up.
@@ -26,21 +25,20 @@ extension QuellClient {
 
     /// Returns once the node has every setting that was acknowledged before this call.
     package func awaitCurrentSettings() throws(ClientError) {
-        let began: ContinuousClock.Instant = .now
-        while true {
-            let waited: Duration = began.duration(to: .now)
+        var doubt: String = ""
+        for round in Polling(for: QuellClient.leasePatience, every: .milliseconds(50)) {
+            let waited: Duration = round.elapsed
             let status: NodeStatus = try status()
             guard !status.isCache else {
                 let detail: String = "This is a cache node. Use a node that holds all data."
-                throw .refused(status: 503, title: "Service Unavailable", detail: detail)
+                let title: String = "Service Unavailable"
+                throw coded(.refused(status: 503, title: title, detail: detail), .cacheNode)
             }
             if let age = status.stalenessMillis, .milliseconds(age + 1) < waited { return }
-            guard waited < QuellClient.leasePatience else {
-                let why: String = status.why ?? "no majority of the voters responds"
-                throw .unreachable("\(status.name) may have outdated settings (\(why))")
-            }
-            Thread.sleep(forTimeInterval: 0.05)
+            let why: String = status.why ?? "no majority of the voters responds"
+            doubt = "\(status.name) may have outdated settings (\(why))"
         }
+        throw .unreachable(doubt)
     }
 
     /// Gets settings of a tenant, stream or topic; nil if the node's release lacks the route.
@@ -74,9 +72,7 @@ extension QuellClient {
         let answer: Answer = try exchange(request)
         if answer.status == 200 { return try json(answer) }
         let error: ClientError = refusal(answer, of: request)
-        if case .refused(404, _, let detail) = error, detail.hasPrefix("No such path") {
-            return nil
-        }
+        if code(of: error) == .unknownPath { return nil }
         throw error
     }
 

@@ -18,6 +18,8 @@ package struct Answer: Equatable {
     var freshness: [UInt8] = []
     /// The value of `Quell-Cluster`; empty without that field.
     var cluster: [UInt8] = []
+    /// The value of `Quell-Code`; empty without that field.
+    var code: [UInt8] = []
 }
 
 /// The parser and the answer that it reads.
@@ -171,6 +173,10 @@ final class AnswerParser {
                 let value: [UInt8] = unsafe cell.pointee.value
                 unsafe cell.pointee.answer.cluster = value
             }
+            if unsafe isCode(cell.pointee.name) {
+                let value: [UInt8] = unsafe cell.pointee.value
+                unsafe cell.pointee.answer.code = value
+            }
             unsafe cell.pointee.name.removeAll(keepingCapacity: true)
             unsafe cell.pointee.value.removeAll(keepingCapacity: true)
             return 0
@@ -211,6 +217,10 @@ private func isFreshness(_ name: [UInt8]) -> Bool {
 
 private func isCluster(_ name: [UInt8]) -> Bool {
     name.elementsEqual("quell-cluster".utf8) { $0 | 0x20 == $1 }
+}
+
+private func isCode(_ name: [UInt8]) -> Bool {
+    name.elementsEqual("quell-code".utf8) { $0 | 0x20 == $1 }
 }
 
 private func cellOf(

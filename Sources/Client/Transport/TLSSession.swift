@@ -160,7 +160,7 @@ internal import Glibc
                 "; a private authority needs its CA file, or the server's certificate file lacks "
                 + "an intermediate certificate"
             let advice: String = isUnknown ? causes : ""
-            return .untrusted("its certificate is refused: \(why)\(advice)")
+            return .untrusted("\(ClientError.refusedCertificateWords): \(why)\(advice)")
         }
         let number = ERR_peek_last_error()
         let why = unsafe ERR_reason_error_string(number).map { unsafe String(cString: $0) }

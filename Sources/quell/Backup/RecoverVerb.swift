@@ -67,7 +67,7 @@ struct Recover: ParsableCommand {
     }
 
     struct Accept: ParsableCommand {
-        private static let leaseWaitSeconds: Double = 5
+        private static let leaseWait: Duration = .seconds(5)
 
         static let configuration = CommandConfiguration(
             commandName: "accept",
@@ -91,9 +91,8 @@ struct Recover: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 let done = try client.acceptRestore()
                 // Checks return `unknown` until the node has a lease, which takes a moment.
-                let deadline: Date = Date(timeIntervalSinceNow: Accept.leaseWaitSeconds)
-                while Date() < deadline, (try? client.status())?.isLeaseValid == false {
-                    Thread.sleep(forTimeInterval: 0.05)
+                for _ in Polling(for: Accept.leaseWait, every: .milliseconds(50)) {
+                    guard (try? client.status())?.isLeaseValid == false else { break }
                 }
                 return done
             }
@@ -184,7 +183,7 @@ extension RecoveryState {
     private var pipedPreparation: String {
         var steps: [String] = []
         if distrust?.absent.isEmpty != true { steps.append("start all voters") }
-        if distrust?.next.contains("quell recover hold") != false {
+        if distrust.map({ NodeTexts.suggestsHold($0.next) }) != false {
             steps.append("to import the missing opt-outs, first: quell recover hold")
         }
         return steps.isEmpty ? "" : steps.joined(separator: "; ") + "\n"
@@ -206,7 +205,7 @@ extension RecoveryState {
                     + "NAME` with the name of a surviving voter.",
                 piped: "start them again; if they are gone for good: quell recover --from NAME"
             )
-            guard let distrust, distrust.next.contains("`quell restore ") else { return }
+            guard let distrust, NodeTexts.suggestsRestore(distrust.next) else { return }
             return note("\(distrust.problem): \(distrust.next)")
         }
         if isDamaged {

@@ -24,7 +24,7 @@ struct Finding {
         var step: String? = next
         // Scripts may read the released wording.
         if cause == "backup_old" {
-            step = problem == "there is no backup" ? "`quell backup` makes one" : "`quell backup`"
+            step = "`quell backup`" + (NodeTexts.reportsNoBackup(problem) ? " makes one" : "")
         }
         return Terminal.column(step.map { "\(problem): \($0)" } ?? problem)
     }

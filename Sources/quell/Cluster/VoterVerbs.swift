@@ -4,6 +4,7 @@ import ArgumentParser
 import Client
 import CommandSupport
 import Foundation
+import Wire
 
 struct Voters: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -21,11 +22,11 @@ struct Voters: ParsableCommand {
         subcommands: [List.self, Replace.self, Add.self, Remove.self]
     )
 
-    /// Thirty seconds, within which a node that was just started meets its peers.
-    private static let attemptsCount: Int = 120
+    /// A node that was just started meets its peers within this time.
+    private static let connectionWait: Duration = .seconds(30)
 
     /// A change of voters usually takes about a second.
-    private static let completionWaitSeconds: Double = 5
+    private static let completionWait: Duration = .seconds(5)
 
     /// Waits until the change is complete and the queried node has a lease again.
     ///
@@ -33,17 +34,14 @@ struct Voters: ParsableCommand {
     /// Returns whether the change is complete.
     @discardableResult
     private static func awaitCompletion(of change: Changed, _ client: QuellClient) -> Bool {
-        let deadline: Date = Date(timeIntervalSinceNow: completionWaitSeconds)
-        while Date() < deadline, let voters = try? client.voters(),
-            let node: NodeStatus = try? client.status()
-        {
+        for _ in Polling(for: completionWait, every: .milliseconds(50)) {
+            guard let voters = try? client.voters(), let node: NodeStatus = try? client.status()
+            else { break }
             let isComplete: Bool = voters.generation >= change.generation ?? 0 && !voters.isJoint
-            // A node that waits for an operator, as after a restore, gets no lease by waiting.
-            let needsOperator: Bool = node.why?.contains("`quell recover`") == true
             // The lease of the previous voters serves only reads.
             let hasLease: Bool = node.isLeaseValid && voters.isConfirmed
-            if needsOperator || (isComplete && hasLease) { return isComplete }
-            Thread.sleep(forTimeInterval: 0.05)
+            // A node that waits for an operator, as after a restore, gets no lease by waiting.
+            if node.needsRecovery || (isComplete && hasLease) { return isComplete }
         }
         note("the change is stored, but not all nodes are ready yet; see `quell status`")
         return false
@@ -54,19 +52,17 @@ struct Voters: ParsableCommand {
         _ client: QuellClient,
         _ change: () throws(ClientError) -> Changed
     ) throws(ClientError) -> Changed {
-        for _ in 0..<attemptsCount {
+        for round in Polling(for: connectionWait, every: .milliseconds(250)) {
+            if round.isLate { break }
             let isReady: Bool = try client.complaint("/readyz") == nil
             do throws(ClientError) { return try change() } catch {
-                switch error {
-                case .refused(409, _, let why) where why.hasPrefix("No node called"): break
-                case .refused(409, _, let why) where !isReady && why.hasPrefix("No voter"): break
-                case .refused(503, _, let why) where why.contains("has not joined"): break
-                case .notPermitted where !isReady: break
+                switch (error, client.code(of: error)) {
+                case (_, .nodeNotConnected?), (_, .notJoined?): break
+                case (_, .unknownVoter?) where !isReady, (.notPermitted, _) where !isReady: break
                 default: throw error
                 }
             }
             if Terminal.isInteractive { Terminal.noteOnce("waiting for the nodes to connect") }
-            Thread.sleep(forTimeInterval: 0.25)
         }
         return try change()
     }

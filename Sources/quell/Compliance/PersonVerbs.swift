@@ -76,8 +76,8 @@ struct Erase: ParsableCommand {
             """
     )
 
-    /// Times that nodes are asked, half a second apart: a write reaches all within a second.
-    private static let askingsCount: Int = 20
+    /// How long the command waits for the nodes; a write reaches all within a second.
+    private static let patience: Duration = .seconds(10)
 
     @OptionGroup var given: AddressArgument
     @Option(name: .long, help: "New file to write the erasure certificate to.")
@@ -105,10 +105,10 @@ struct Erase: ParsableCommand {
             _ = try doors.call { client throws(ClientError) in
                 try client.suppress(address: address.text, stream: "*", reason: "erasure")
             }
-        }
-        for asking in 0..<Erase.askingsCount where !signed.report.isErasedWhereAsked {
-            if asking > 0 { Thread.sleep(forTimeInterval: 0.5) }
-            signed = try SignedReport(doors, about: address)
+            for _ in Polling(for: Erase.patience, every: .milliseconds(500)) {
+                signed = try SignedReport(doors, about: address)
+                if signed.report.isErasedWhereAsked { break }
+            }
         }
         if Terminal.isInteractive, !json, signed.report.unerased.isEmpty {
             print("Erased \(address.text). Only the records below remain.\n")

@@ -3,6 +3,7 @@
 import Client
 import ClientProof
 import CommandSupport
+import Wire
 
 /// Asks all nodes, and prints what they know together.
 struct HistoryReport {
@@ -182,11 +183,9 @@ final class EveryNode {
             do throws(ClientError) {
                 try ask(client)
             } catch {
-                let failure = Failure(error)
+                let failure = Failure(error, from: client)
                 // A cache node saw no change, so nothing of it is missing.
-                if case .refused(503, _, let why) = error,
-                    why.hasPrefix("This node holds a cache")
-                {
+                if failure.errorCode == .cacheNode {
                     clients.removeAll { $0.address == node }
                     last = failure
                     continue

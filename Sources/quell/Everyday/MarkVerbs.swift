@@ -98,8 +98,7 @@ struct Suppress: ParsableCommand {
                 let why: String = error.namingOptions(in: CommandLine.arguments)
                 refused.append(named?.description ?? "\(address.name): \(why)")
                 // Where nobody gets through, the stream or the reason is wrong and not the line.
-                let isAboutLine: Bool = named != nil || error.description.contains("`domain`")
-                if refused.count >= 10, !isOneStored, !isAboutLine { throw error }
+                if refused.count >= 10, !isOneStored, named == nil { throw error }
                 continue
             }
             isOneStored = true

@@ -175,9 +175,9 @@ final class RepairMeter: Sendable {
         Thread.detachNewThread { [self] in
             do throws(ClientError) {
                 let client = try QuellClient(address: address, key: key)
-                while !isOver.withLock({ $0 }) {
+                for _ in Polling(every: .milliseconds(200)) {
+                    if isOver.withLock({ $0 }) { break }
                     if let progress = try client.repairProgress() { draw(progress) }
-                    Thread.sleep(forTimeInterval: 0.2)
                 }
             } catch {
                 return  // no bar is no harm; the call itself reports what is wrong

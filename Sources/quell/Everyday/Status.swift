@@ -28,22 +28,23 @@ struct Status: ParsableCommand {
         let doors = try target.adminDoors()
         var seen = try Survey(doors)
         // Just after a start, the voters' reports are still on their way.
-        for _ in 0..<Survey.reportPausesCount
-        where seen.isReached && seen.isReady && !seen.hasFullTolerance {
-            Thread.sleep(forTimeInterval: Survey.pauseSeconds)
-            seen = try Survey(doors)
+        if seen.lacksOnlyTolerance {
+            for _ in Polling(for: Survey.reportWait, every: Survey.pause).dropFirst() {
+                seen = try Survey(doors)
+                guard seen.lacksOnlyTolerance else { break }
+            }
         }
         // Under traffic the digests always differ, and a dry run of repair decides. Where that has
         // no verdict, nodes count as different if their digests stay so for a second.
         var isCompared = false
-        while seen.isReached, !seen.isEqual {
+        for (number, _) in Polling(every: Survey.pause).enumerated() {
+            if number > 0 { try seen.ask(doors) }
+            guard seen.isReached, !seen.isEqual else { break }
             if seen.isComparable, !isCompared {
                 isCompared = true
                 seen.compare(doors)
             }
             guard seen.verdict == nil, seen.times < Survey.timesMost else { break }
-            Thread.sleep(forTimeInterval: Survey.pauseSeconds)
-            try seen.ask(doors)
         }
         if json {
             let rows: JSONText.Value = .list(seen.nodes.map(\.json))
@@ -137,7 +138,7 @@ struct Status: ParsableCommand {
         Finding.show(findings)
         if let line: String = comparison(seen) { print("Suppression records: \(line).") }
         if let text: String = seen.toleranceText { print(text) }
-        if rows.contains(where: { $0.problem.hasPrefix("no majority") }) {
+        if rows.contains(where: { NodeTexts.reportsNoMajority($0.problem) }) {
             print("Without a majority, checks soon return `unknown`, and senders must wait.")
         }
     }
@@ -176,9 +177,9 @@ extension NodeStatus {
 struct Survey {
     /// Six times, five pauses: a second.
     static let timesMost: Int64 = 6
-    static let pauseSeconds = 0.2
-    /// Three seconds: a voter reconnects within two, and reports twice a second.
-    static let reportPausesCount: Int = 15
+    static let pause: Duration = .milliseconds(200)
+    /// A voter reconnects within two seconds, and reports twice a second.
+    static let reportWait: Duration = .seconds(3)
 
     private(set) var nodes: [NodeStatus] = []
     private(set) var missed: [String] = []
@@ -207,6 +208,9 @@ struct Survey {
 
     /// Nodes that were asked, and all voters, do their work.
     var isReady: Bool { nodes.allSatisfy(\.isReady) && lostVoters.isEmpty }
+
+    /// Whether all nodes are ready, but the voters tolerate fewer failures than they should.
+    var lacksOnlyTolerance: Bool { isReached && isReady && !hasFullTolerance }
 
     /// Those that answered hold the same marks.
     var isEqual: Bool {
@@ -272,7 +276,7 @@ struct Survey {
             } catch {
                 switch error {
                 case .unreachable(let why): silent.append((address, why))
-                case .invalidAddress(let why) where why.contains("its certificate is refused"):
+                case .invalidAddress(let why) where error.isRefusedCertificate:
                     silent.append((address, why))
                     refusal = refusal ?? error
                 case .notPermitted where skipsRefusals, .refused(503, _, _) where skipsRefusals:

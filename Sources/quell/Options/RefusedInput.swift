@@ -2,14 +2,15 @@
 
 import Client
 import CommandSupport
+import Wire
 
 extension Failure {
     /// The failure with the refused address in place of its field; nil if it is about none.
     ///
     /// `addresses` are those of the request, in its order.
     func naming(_ addresses: [GivenAddress]) -> Failure? {
-        guard let field = description.prefixMatch(of: #/`address(?:es\[(\d+)\])?` is not an /#),
-            let address = addresses.dropFirst(field.1.flatMap { Int($0) } ?? 0).first
+        guard errorCode == .invalidAddress,
+            let address = addresses.dropFirst(NodeTexts.addressIndex(in: description)).first
         else { return nil }
         let isTyped: Bool = address.name == address.text
         let name: String = isTyped ? "the address `\(address.text)`" : address.name
@@ -17,15 +18,12 @@ extension Failure {
     }
 
     /// The message with `--until` in place of the field `until`, for each option that was passed.
-    ///
-    /// Only a message that starts with a field is changed. Others may quote the user's own text.
     func namingOptions(in arguments: [String]) -> String {
-        let field = #/`([a-z_]+?)(?:s\[\d+\])?`/#
-        guard code == .usage, description.prefixMatch(of: field) != nil else { return description }
-        return description.replacing(field) { match -> String in
-            let option: String = "--" + String(match.1.map { $0 == "_" ? "-" : $0 })
+        guard code == .usage else { return description }
+        return NodeTexts.replacingFields(in: description) { field -> String? in
+            let option: String = "--" + String(field.map { $0 == "_" ? "-" : $0 })
             let isPassed: Bool = arguments.contains { $0 == option || $0.hasPrefix(option + "=") }
-            return isPassed ? option : String(match.0)
+            return isPassed ? option : nil
         }
     }
 }

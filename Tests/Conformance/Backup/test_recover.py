@@ -98,6 +98,7 @@ def test_cold_copies_go_on(fresh, tmp_path):
         alive(node)
     first = three.node
     eventually(lambda: "from a copy; see `quell recover`" in why_unready(first), "it says why")
+    assert first.status()["why_code"] == "needs_recovery"
     assert "from a copy" in quell("status", "--cluster", three.file).stdout
     assert decisions(first, [address()]) == {"unknown"}
     shown = eventually(lambda: "STUCK" in (told := recover(first)).stdout and told, "stuck")

@@ -277,6 +277,7 @@ def test_what_it_cannot_do_is_said(three):
     for method, path in (("POST", "/v1/tenants"), ("POST", "/v1/repair"), ("GET", "/v1/voters")):
         refused = call(node.admin, method, path, b"{}" if method == "POST" else None, headers)
         assert "holds all" in problem(refused, 503)["detail"]
+        assert refused.json()["code"] == "cache_node"
 
 
 def test_settings_and_functions_reach_it(three, tmp_path):

@@ -115,6 +115,7 @@ def test_an_evicted_node_that_still_runs_serves_nobody(four):
     for path in ("/readyz", "/readyz?for=unsubscribe"):
         answer = call(last.admin, "GET", path)
         assert answer.status == 503 and "evicted from the cluster" in answer.text
+        assert answer.header("quell-code") == "evicted"
     eventually(lambda: Api(last).decision(reader) == "unknown", "n4 allows nobody")
     assert one_click(last, token).status == 503
     for refused in (

@@ -26,6 +26,7 @@ def test_a_node_that_is_cut_off_refuses(fresh):
     refused = quell("export", "--cluster", three.file)
     assert (refused.returncode, refused.stdout) == (69, ""), refused
     assert "--allow-stale" in refused.stderr
+    assert problem(api.send("GET", "/v1/export"), 503)["code"] == "stale_export"
     stale = quell("export", "--allow-stale", "--cluster", three.file)
     assert (stale.returncode, stale.stdout) == (0, answer.text), stale
     assert "cannot confirm that it is up to date" in stale.stderr

@@ -100,7 +100,7 @@ def test_what_a_change_refuses(api):
     reader = address()
     stale = read(api, reader)["version"]
     api.suppress(reader, topic="*")
-    problem(put(api, reader, {"news": True}, stale), 409)
+    assert problem(put(api, reader, {"news": True}, stale), 409)["code"] == "stale_version"
     problem(put(api, reader, {"news": True}, read(api, address())["version"]), 400)
     problem(put(api, reader, {"newz": True}), 404)
     problem(put(api, reader, {"news": True, "*": False}), 400)
@@ -121,8 +121,9 @@ def test_a_refused_change_stores_its_opt_outs(api, status, fault):
     body = {"address": reader, "stream": "marketing", "topics": {"news": True, "offers": False},
             "version": read(api, reader)["version"], "evidence": {"method": "form"}, **fault}
     api.suppress(reader)
-    assert "opt-outs were stored" in problem(
-        api.send("PUT", "/v1/preferences", body), status)["detail"]
+    refused = problem(api.send("PUT", "/v1/preferences", body), status)
+    assert "opt-outs were stored" in refused["detail"]
+    assert refused.get("code") == ("stale_version" if status == 409 else None)
     assert [api.decision(reader, topic=topic) for topic in ("news", "offers")] == ["deny"] * 2
 
 

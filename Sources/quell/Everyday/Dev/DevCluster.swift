@@ -196,14 +196,13 @@ struct DevCluster {
     /// Waits until every node answers 200, or one has ended.
     private func wait(for path: String, seconds: Int) throws {
         var against: [String] = []
-        for _ in 0..<(seconds * 20) {
+        for _ in Polling(for: .seconds(seconds), every: .milliseconds(50)) {
             against = []
             for (node, pid) in zip(file.nodes, pids) {
                 if let code = Spawn.ended(pid) { throw died(node, code) }
                 if let why = complaint(node, path) { against.append("\(node.name): \(why)") }
             }
             if against.isEmpty { return }
-            usleep(50_000)
         }
         throw Failure(
             .internal,
@@ -253,8 +252,9 @@ struct DevCluster {
     /// Writes a register, for 20 s: the first ones are the node's own, right after it starts to
     /// listen, and on a busy machine a write may take longer than its caller waits.
     private func insist(_ write: () throws -> Void) throws {
-        for _ in 0..<399 {
-            do { return try write() } catch { usleep(50_000) }
+        for round in Polling(for: .seconds(20), every: .milliseconds(50)) {
+            if round.isLate { break }
+            do { return try write() } catch { continue }
         }
         try write()
     }
@@ -263,9 +263,9 @@ struct DevCluster {
     private func waitForCatalog(seconds: Int) throws {
         for node in file.nodes {
             var isKnown = false
-            for _ in 0..<(seconds * 20) where !isKnown {
+            for _ in Polling(for: .seconds(seconds), every: .milliseconds(50)) {
                 isKnown = knowsAll(node)
-                if !isKnown { usleep(50_000) }
+                if isKnown { break }
             }
             guard isKnown else {
                 throw Failure(

@@ -4,6 +4,7 @@
 // the caller's descriptors: a shell that waits for its pipes to close must not wait for the node.
 
 import ChildProcess
+import Client
 import CommandSupport
 import Foundation
 import Glibc
@@ -61,15 +62,14 @@ enum Spawn {
     static func stop(owner pid: Int32, of directory: String, seconds: Int) -> Bool {
         kill(pid, SIGTERM)
         kill(pid, SIGCONT)
-        for _ in 0..<(seconds * 20) {
+        for _ in Polling(for: .seconds(seconds), every: .milliseconds(50)) {
             if owner(of: directory) == nil { return true }
             _ = ended(pid)
-            usleep(50_000)
         }
         kill(pid, SIGKILL)
-        for _ in 0..<100 where owner(of: directory) != nil {
+        for _ in Polling(for: .seconds(2), every: .milliseconds(20)) {
+            if owner(of: directory) == nil { break }
             _ = ended(pid)
-            usleep(20_000)
         }
         return false
     }

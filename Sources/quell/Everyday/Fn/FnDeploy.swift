@@ -203,7 +203,7 @@ struct Deployer {
     private func waitUntilReady(_ published: PublishedFunction, millis: Int) throws(Failure) {
         let settled: Set<String> = ["ready", "active", "canary", "shadow", "unreachable"]
         var places: [VersionPlace] = []
-        for _ in 0..<millis / 25 {
+        for _ in Polling(for: .milliseconds(millis), every: .milliseconds(25)) {
             places = try self.places(published.digest)
             for place in places where place.state == "failed" {
                 throw Failure(
@@ -212,7 +212,6 @@ struct Deployer {
                 )
             }
             if !places.isEmpty, places.allSatisfy({ settled.contains($0.state) }) { return }
-            usleep(25_000)
         }
         let late: [String] = places.filter { !settled.contains($0.state) }.map(\.node)
         let names: String = late.isEmpty ? published.name : late.joined(separator: ", ")
@@ -226,7 +225,7 @@ struct Deployer {
     /// Asks every loop of every node that can be reached, until all run the new version.
     private func proved(_ activated: ActivatedFunction) throws(Failure) -> Deployment {
         var done = Deployment(activated: activated, places: [], millis: millis)
-        for _ in 0..<600 {
+        for _ in Polling(for: .seconds(15), every: .milliseconds(25)) {
             var states = doors.addresses.compactMap { probe($0, activated) }
             let digest = activated.trial?.digest ?? activated.digest
             if let digest, doors.addresses.count == 1 {
@@ -237,7 +236,6 @@ struct Deployer {
             }
             done = Deployment(activated: activated, places: states, millis: millis)
             if done.isEverywhere || states.contains(where: { $0.state == "failed" }) { break }
-            usleep(25_000)
         }
         if let digest = activated.trial?.digest ?? activated.digest { noteLaggingCaches(digest) }
         return done
@@ -246,14 +244,13 @@ struct Deployer {
     /// Names the cache nodes that do not run a version after 2 s; that changes no exit code.
     private func noteLaggingCaches(_ digest: String) {
         var late: [VersionPlace] = []
-        for _ in 0..<40 {
+        for _ in Polling(for: .seconds(2), every: .milliseconds(50)) {
             let listing: FunctionListing? = try? doors.call { client throws(ClientError) in
                 try client.functions()
             }
             late = (listing?.versions.first { $0.digest == digest }?.caches ?? [])
                 .filter { !["active", "canary", "shadow"].contains($0.state) }
             if late.allSatisfy({ $0.state == "failed" }) { break }
-            usleep(50_000)
         }
         for place in late {
             note(

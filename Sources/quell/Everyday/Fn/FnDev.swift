@@ -38,12 +38,7 @@ struct FnDev: ParsableCommand {
         var done = 0
         var hasDeployed: Bool = false
         while rounds == 0 || done < rounds {
-            let now = state()
-            guard now != seen else {
-                usleep(200_000)
-                continue
-            }
-            seen = now
+            seen = awaitChange(from: seen)
             done += 1
             do throws(Failure) {
                 let built = try BuiltFunction(try folder.project())
@@ -69,6 +64,16 @@ struct FnDev: ParsableCommand {
             } catch { say(error) }
             fflush(nil)
         }
+    }
+
+    /// Returns the folder's state once it differs from `seen`.
+    private func awaitChange(from seen: [String]) -> [String] {
+        var now: [String] = seen
+        for _ in Polling(every: .milliseconds(200)) {
+            now = state()
+            if now != seen { break }
+        }
+        return now
     }
 
     private func say(_ failure: Failure) {

@@ -318,7 +318,6 @@ struct FnLogs: ParsableCommand {
         abstract: "Show a function's recent log lines and failures from all nodes.",
         discussion: "EXAMPLE\n  quell fn logs greet --follow"
     )
-    private static let pauseSeconds = 0.5
 
     /// What is shown once, however often a node says it.
     private struct Line: Hashable {
@@ -397,13 +396,14 @@ struct FnLogs: ParsableCommand {
         }
         // A node that cannot be reached keeps the entry of its last response.
         var shown: [String: Log] = round.logs
-        var fresh: [Line] = round.logs.values.flatMap(lines)
-        while true {
+        func write(_ fresh: [Line]) {
             for line in sorted(fresh) { print(look.json ? json(line) : text(line)) }
             fflush(nil)
-            Thread.sleep(forTimeInterval: FnLogs.pauseSeconds)
+        }
+        write(round.logs.values.flatMap(lines))
+        for _ in Polling(every: .milliseconds(500)).dropFirst() {
             round = try poll()
-            fresh = []
+            var fresh: [Line] = []
             for (key, log) in round.logs {
                 let before: Log? = shown.updateValue(log, forKey: key)
                 let known: Set<Line> = Set(before.map(lines) ?? [])
@@ -412,6 +412,7 @@ struct FnLogs: ParsableCommand {
                 guard count > 0 else { continue }
                 note("note: dropped \(count) \(count == 1 ? "line" : "lines") from \(log.node)")
             }
+            write(fresh)
         }
     }
 

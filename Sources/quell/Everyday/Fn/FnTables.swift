@@ -2,7 +2,6 @@
 
 import Client
 import CommandSupport
-import Foundation
 
 extension Deployer {
     /// Milliseconds that nodes get on top of the usual time to fetch an artifact of this size.
@@ -17,14 +16,15 @@ extension Deployer {
     /// A node that lacks an active rule postpones mail. A cache node that is late even so does not
     /// stop the deploy.
     func waitForCaches(toFetch digest: String, bytes: Int) throws(Failure) {
-        for _ in 0..<Deployer.transferMillis(bytes: bytes) / 100 {
+        let millis: Int = Deployer.transferMillis(bytes: bytes)
+        guard millis > 0 else { return }
+        for _ in Polling(for: .milliseconds(millis), every: .milliseconds(100)) {
             let listing = try doors.call { client throws(ClientError) in try client.functions() }
             let caches: [VersionPlace] =
                 listing.versions.first { $0.digest == digest }?.caches ?? []
             guard caches.contains(where: { ["absent", "preparing"].contains($0.state) }) else {
                 return
             }
-            usleep(100_000)
         }
     }
 }
