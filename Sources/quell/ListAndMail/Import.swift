@@ -162,7 +162,7 @@ struct Import: ParsableCommand {
         let options: ImportOptions = try options(file: file, stream: stream, topic: topic)
         if dryRun {
             // A preview also works without a cluster.
-            let nodes: Endpoints? = try? target.publicDoors()
+            let nodes: Endpoints? = target.optionalPublicNodes
             if let code = try ImportSurvey(options, nodes).run() { finish(code) }
             return
         }

@@ -2,7 +2,8 @@
 //
 //     --cluster FILE, --context NAME
 //         ►  QUELL_URL + QUELL_API_KEY (QUELL_ADMIN_URL + QUELL_ADMIN_KEY)
-//         ►  .quell/dev/cluster.json  ►  the current context  ►  the node of this machine
+//         ►  .quell/dev/cluster.json  ►  the current context
+//         ►  the node of this machine (admin commands), QUELL_NODES + QUELL_KEY (the others)
 //
 // Without one of the two flags, a command that could have meant another cluster names the one it
 // uses on standard error.
@@ -35,6 +36,8 @@ struct Target: ParsableArguments {
 
     private static let localPath = ".quell/dev/cluster.json"
     private static let installed: String = "the node of this machine"
+    private static let libraryNodes: String = "QUELL_NODES"
+    private static let libraryKey: String = "QUELL_KEY"
 
     /// The file that is looked into when no variable names a node.
     var clusterPath: String { cluster ?? Target.localPath }
@@ -50,6 +53,14 @@ struct Target: ParsableArguments {
         let nodes: Endpoints = try announced(isAdmin: false)
         try nodes.requireOneCluster()
         return nodes
+    }
+
+    /// The public listeners, for a command that also works without a cluster.
+    ///
+    /// Such a command never called the nodes of `QUELL_NODES`, and must keep its results.
+    var optionalPublicNodes: Endpoints? {
+        guard (try? selected(isAdmin: false))?.source != Target.libraryNodes else { return nil }
+        return try? publicDoors()
     }
 
     /// The admin listeners.
@@ -85,9 +96,12 @@ struct Target: ParsableArguments {
         let (nodes, source) = try selected(isAdmin: isAdmin)
         guard cluster == nil, context == nil else { return nodes }
         let key: String = isAdmin ? "QUELL_ADMIN_KEY" : "QUELL_API_KEY"
-        if source == Target.localPath, ProcessInfo.processInfo.environment[key] != nil {
+        let keySource: String = source == Target.libraryNodes ? Target.libraryKey : source
+        if [Target.localPath, Target.libraryNodes].contains(source),
+            ProcessInfo.processInfo.environment[key] != nil
+        {
             Terminal.noteOnce(
-                "note: using the key in \(source), not \(key); to use \(key), also set "
+                "note: using the key in \(keySource), not \(key); to use \(key), also set "
                     + (isAdmin ? "QUELL_ADMIN_URL" : "QUELL_URL")
             )
         }
@@ -131,7 +145,8 @@ struct Target: ParsableArguments {
         let environment = ProcessInfo.processInfo.environment
         if let text = environment[url] {
             guard let secret = environment[key] else {
-                throw Failure(.configuration, "\(url) is set but \(key) is not; set both")
+                let hint: String = Target.libraryHint(isAdmin: isAdmin)
+                throw Failure(.configuration, "\(url) is set but \(key) is not; set both\(hint)")
             }
             let addresses = Target.addresses(text)
             guard !addresses.isEmpty else {
@@ -162,11 +177,41 @@ struct Target: ParsableArguments {
         if isAdmin, let own = try InstalledNode.admin() {
             return (try tls.apply(to: own.nodes, saved: own.tls), Target.installed)
         }
+        if !isAdmin, let nodes = try Target.libraryEndpoints() {
+            return (try tls.apply(to: nodes), Target.libraryNodes)
+        }
         throw Failure(
             .configuration,
             "no cluster named; pass --cluster FILE, set \(url) and \(key), add one with "
-                + "`quell context add`, or run `quell dev`"
+                + "`quell context add`, or run `quell dev`\(Target.libraryHint(isAdmin: isAdmin))"
         )
+    }
+
+    /// The nodes and the key of the client libraries, which are used only as a pair.
+    ///
+    /// As in the libraries, an empty variable is unset and the key is never a path.
+    private static func libraryEndpoints() throws(Failure) -> Endpoints? {
+        let environment: [String: String] = ProcessInfo.processInfo.environment
+        let nodes: [String] = addresses(environment[libraryNodes])
+        guard !nodes.isEmpty else { return nil }
+        let key: String =
+            environment[libraryKey]?.trimmingCharacters(in: .whitespacesAndNewlines) ?? ""
+        guard !key.isEmpty else {
+            throw Failure(
+                .configuration,
+                "\(libraryNodes) is set but \(libraryKey) is not; set both, or set QUELL_URL and "
+                    + "QUELL_API_KEY"
+            )
+        }
+        return Endpoints(addresses: nodes, key: key, tenant: nil)
+    }
+
+    /// The end of an error message, which explains why `QUELL_KEY` was not used.
+    private static func libraryHint(isAdmin: Bool) -> String {
+        guard ProcessInfo.processInfo.environment[libraryKey]?.isEmpty == false else { return "" }
+        return isAdmin
+            ? " (admin commands do not use \(libraryNodes) and \(libraryKey))"
+            : " (\(libraryKey) is sent only to the nodes of \(libraryNodes))"
     }
 
     private func doors(

@@ -1,0 +1,80 @@
+"""Commands use QUELL_NODES and QUELL_KEY last, only as a pair, and never for the admin API."""
+
+import shutil
+import socket
+from pathlib import Path
+from typing import Dict, Iterator, Tuple
+
+import pytest
+
+from cluster import Cluster, address, quell
+
+CHECK: Tuple[str, ...] = ("check", address(), "--stream", "marketing", "--topic", "news")
+WRONG_KEY: str = "qk_" + "0" * 43
+
+
+@pytest.fixture
+def uncalled() -> Iterator[str]:
+    """The URL of a listener to which no command may connect."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        yield f"http://127.0.0.1:{listener.getsockname()[1]}"
+        listener.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            listener.accept()
+
+
+def test_the_pair_names_a_cluster(cluster: Cluster) -> None:
+    """The values have the forms that the libraries accept."""
+    url = f"http://{cluster.node.http}"
+    env: Dict[str, str] = {"QUELL_NODES": f" {url}/, {url}\n", "QUELL_KEY": cluster.api_key + "\n"}
+    done = quell(*CHECK, env=env)
+    assert (done.returncode, done.stderr) == (0, ""), done
+    assert quell(*CHECK, env={**env, "QUELL_KEY": WRONG_KEY}).returncode == 77
+    done = quell(*CHECK, env={**env, "QUELL_API_KEY": WRONG_KEY})
+    assert done.returncode == 0 and "the key in QUELL_KEY, not QUELL_API_KEY" in done.stderr, done
+
+
+def test_every_other_source_comes_first(cluster: Cluster, uncalled: str, tmp_path: Path) -> None:
+    """Each source keeps its own nodes and its own key, and prints nothing new."""
+    env: Dict[str, str] = {"QUELL_NODES": uncalled, "QUELL_KEY": WRONG_KEY}
+    (tmp_path / ".quell" / "dev").mkdir(parents=True)
+    shutil.copy(cluster.file, tmp_path / ".quell" / "dev")
+    home: Dict[str, str] = {"HOME": str(tmp_path)}
+    added = quell("context", "add", "prod", "--url", cluster.node.http, "--key", "-",
+                  stdin=cluster.api_key, env=home)
+    assert added.returncode == 0, added
+    for done in (
+        quell(*CHECK, "--cluster", cluster.file, env=env),
+        quell(*CHECK, env={**env, "QUELL_URL": cluster.node.http,
+                           "QUELL_API_KEY": cluster.api_key}),
+        quell(*CHECK, env=env, cwd=tmp_path),
+        quell(*CHECK, env={**env, **home}),
+    ):
+        assert (done.returncode, done.stderr) == (0, ""), done
+
+
+@pytest.mark.parametrize(("nodes", "key", "message"), [
+    ("QUELL_NODES", "QUELL_API_KEY", "QUELL_NODES is set but QUELL_KEY is not"),
+    ("QUELL_URL", "QUELL_KEY", "QUELL_KEY is sent only to the nodes of QUELL_NODES"),
+    ("QUELL_ADMIN_URL", "QUELL_KEY", "QUELL_KEY is sent only to the nodes of QUELL_NODES"),
+])
+def test_half_a_pair_is_refused(uncalled: str, nodes: str, key: str, message: str) -> None:
+    """The key could belong to another cluster."""
+    done = quell(*CHECK, env={nodes: uncalled, key: WRONG_KEY})
+    assert done.returncode == 78 and message in done.stderr, done
+
+
+@pytest.mark.parametrize("nodes", ["QUELL_NODES", "QUELL_ADMIN_URL"])
+def test_admin_commands_ignore_the_pair(cluster: Cluster, uncalled: str, nodes: str) -> None:
+    """Even if QUELL_KEY holds the admin key."""
+    done = quell("tenant", "list", env={nodes: uncalled, "QUELL_KEY": cluster.admin_key})
+    assert done.returncode == 78 and "admin commands do not use QUELL_NODES" in done.stderr, done
+
+
+def test_a_preview_still_calls_no_node(uncalled: str, tmp_path: Path) -> None:
+    """`import --dry-run` worked without a cluster before commands read these variables."""
+    (tmp_path / "list.csv").write_text(f"email\n{address()}\n")
+    preview = ("import", tmp_path / "list.csv", "--stream", "marketing", "--dry-run")
+    plain = quell(*preview)
+    done = quell(*preview, env={"QUELL_NODES": uncalled, "QUELL_KEY": WRONG_KEY})
+    assert (done.returncode, done.stdout, done.stderr) == (0, plain.stdout, plain.stderr), done
