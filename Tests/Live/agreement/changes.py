@@ -20,7 +20,7 @@ from .model import (
     PEOPLE, PRECEDENCE, REMOVED_BY_PREFERENCES, TRANSACTIONAL, Record, domain_of, opt_out_reason)
 from .tenant import FORWARDED, TAG, checkboxes, owner_field
 from .testbed import DAY, VOTERS
-from .wire import Resp
+from .wire import Resp, request
 
 CHANGES, WEIGHTS = {}, {}
 NEED_ALL_NODES = set()
@@ -250,13 +250,32 @@ def left_group(address, group):
     return {"email": address, "event": "group_unsubscribe", "asm_group_id": group}
 
 
+def post_as_platform(tenant, step, record):
+    """Posts an event of Amazon SES to the URL of all tenants."""
+    stream, topic, reason = record
+    left = {"unsubscribeAll": stream == "*",
+            "topicSubscriptionStatus": [{"topicName": topic, "subscriptionStatus": "OptOut"}]}
+    kind, details = (
+        ("complaint", {"complainedRecipients": [{"emailAddress": step.who}]})
+        if reason == "complaint" else ("subscription", {"newTopicPreferences": left}))
+    event = {"eventType": kind.title(), kind: details | {"timestamp": tenant.testbed.now()},
+             "mail": {"destination": [step.who], "tags": {"ses:tenant-name": [tenant.name]}}}
+    path = "/f/webhook/m?tenant_tag=ses:tenant-name&group.news=m/news"
+    answer = tenant.send(step.node, request(tenant.testbed.platform_key, "POST", path, event))
+    assert answer.status == 200, answer
+
+
 @change(2)
 def webhook(tenant, step):
+    """The event comes with the tenant's own key, or with the platform's."""
     event, *record = step.pick([
         ({"email": step.who, "event": "unsubscribe"}, "*", "*", "unsubscribe"),
         ({"email": step.who, "event": "spamreport"}, "*", "*", "complaint"),
         (left_group(step.who, 7), "m", "news", "unsubscribe")])
-    post_events(tenant, step.node, [event], "group.7=m/news")
+    if step.pick([True, False], salt=1):
+        post_as_platform(tenant, step, record)
+    else:
+        post_events(tenant, step.node, [event], "group.7=m/news")
     tenant.model.add(step.who, *record)
 
 

@@ -55,6 +55,11 @@ class Testbed:
         self.provider.lists = defaultdict(set)
         threading.Thread(target=self.provider.serve_forever, daemon=True).start()
         self.run("fn", "deploy", "--shipped", "webhook", "--cluster", cluster.file)
+        self.run("tenant", "add", "platform", "--cluster", cluster.file)
+        self.platform_key = self.run("key", "add", "ses", "--tenant", "platform", "--scopes",
+                                     "webhook", "--cluster", cluster.file).strip()
+        self.run("fn", "grant", "add", "webhook", "--tenant", "platform", "--key-name", "ses",
+                 "--cluster", cluster.file)
         # One voter answers compact checks from memory, and the others from the records.
         with self.killed("n2"):
             self.nodes["n2"].command += ["--denial-memory", "2MiB"]
@@ -66,6 +71,7 @@ class Testbed:
     def run(self, *words):
         done = quell(*words, env=self.clock)
         assert done.returncode == 0, done
+        return done.stdout
 
     def now(self, days_ago=0):
         """The cluster's time in RFC 3339 format."""
