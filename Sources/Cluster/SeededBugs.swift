@@ -203,6 +203,24 @@ public struct SeededBugs: Equatable, Sendable {
         case cacheIgnoresDomainAge
         /// A repeated opt-out is acknowledged without a new write, although a consent removed it.
         case coveredRepeatSkipped
+        /// A node deletes a purged tenant's records before its state file has the order.
+        case purgesBeforeOrderStored
+        /// A node deletes a purged tenant's records before its worker threads know the order.
+        case purgesBeforeWorkersKnow
+        /// A node does not go on with a purge after a restart.
+        case purgesOnlyOnArrival
+        /// A node compares records while it deletes those of a purged tenant.
+        case comparesWhilePurging
+        /// Two nodes compare records although they have different purge orders.
+        case comparesAcrossOrders
+        /// A comparison of records goes on after a new purge order.
+        case comparisonOutlivesOrder
+        /// A pull answers a purged write with a blank one, without the order.
+        case pullBlanksPurged
+        /// A pull leaves purged writes out.
+        case pullSkipsPurged
+        /// An upstream node tells a cache node that a purged tenant's recipient has no records.
+        case purgedTenantVouched
     }
 
     private var bugs: [Bug] = []

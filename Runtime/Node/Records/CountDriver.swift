@@ -64,7 +64,10 @@ final class CountDriver {
     /// Queues rows for the store; beyond the limit they are dropped, and arrive again later.
     func take(_ rows: [CountRow]) {
         guard pending.count < Limits.pendingCountRowsCount else { return }
-        for row in rows { pending[row.key] = max(row.value, pending[row.key] ?? 0) }
+        let purged: PurgeOrders = node.signatories.purged
+        for row in rows where !purged.contains(ownerOfRow: row.key) {
+            pending[row.key] = max(row.value, pending[row.key] ?? 0)
+        }
     }
 
     func tick(now: UInt64) {

@@ -95,7 +95,7 @@ final class HistoryRepairDriver {
             let horizons: [TenantID: [Reason: UInt64]] = node.catalog.horizons(
                 nowMillis: node.now().wallMillis
             )
-            let erased: Set<TenantID> = Set(node.catalog.tenants(.erased).map(\.id))
+            let erased: Set<TenantID> = tenantsWithoutHistory
             let rule: HistoryChange.Rule = { offered, own in
                 if erased.contains(own.key.person.tenant) { return ([], HistoryCounts()) }
                 let key: MarkKey = own.key.feedbackSubject ?? own.key
@@ -117,6 +117,10 @@ final class HistoryRepairDriver {
         }
     }
 
+    private var tenantsWithoutHistory: Set<TenantID> {
+        node.catalog.purgedTenants.union(node.catalog.tenants(.erased).map(\.id))
+    }
+
     private func closeGapsSoon() { closeGapsAt = node.now().running + Self.quietNanos }
 
     /// Restores the time from which the history is complete, as far as no row is missing.
@@ -126,7 +130,7 @@ final class HistoryRepairDriver {
         let horizons: [TenantID: [Reason: UInt64]] = node.catalog.horizons(
             nowMillis: node.now().wallMillis
         )
-        let erased: Set<TenantID> = Set(node.catalog.tenants(.erased).map(\.id))
+        let erased: Set<TenantID> = tenantsWithoutHistory
         let rule: HistoryChange.GapRule = { gap, own, held in
             let tenant: TenantID = gap.key.person.tenant
             let horizon: UInt64 = horizons[tenant]?[gap.key.reason] ?? 0

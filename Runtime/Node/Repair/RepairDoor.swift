@@ -103,11 +103,14 @@ final class RepairDoor: RepairControl {
     private var context: RepairContext {
         // Listing the members has a cost, and only a conversation needs them.
         let others = machine.conversationsCount > 0 ? node.repairPeers : []
+        // The progress learns of an order only at the next tick.
+        let isCurrent: Bool = node.purges.progress.orders.hash == node.signatories.purged.hash
         return RepairContext(
             own: node.core.own,
             held: node.core.held,
             others: others.map { ($0.node, $0.isLinked) },
-            usesCuts: node.catalog.has(.repairCuts)
+            usesCuts: node.catalog.has(.repairCuts),
+            ordersHash: isCurrent ? node.purges.progress.comparisonHash : nil
         )
     }
 

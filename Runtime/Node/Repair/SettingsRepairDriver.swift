@@ -51,13 +51,14 @@ final class SettingsRepairDriver {
         for order: RepairOrder?,
         then done: @escaping (RepairReport) -> Void
     ) {
-        guard let order, isFinalized, records.failure == nil || records.failure == .incomplete
-        else { return done(records) }
+        // Two nodes do not compare records until both have the same purge orders.
+        let passes: [RepairFailure?] = [nil, .incomplete, .notReady]
+        guard let order, isFinalized, passes.contains(records.failure) else { return done(records) }
         compare(with: records.peer, isDry: order.isDry) { [unowned self] settings in
             var report: RepairReport = records
             report.settings = settings
             report.isEqual = records.isEqual && settings.isEqual
-            report.failure = settings.failure ?? records.failure
+            if records.failure != .notReady { report.failure = settings.failure ?? records.failure }
             node.metrics.repairDifferences.add(settings.differences)
             if order.isForJoining || report.failure != nil { return done(report) }
             let now: RunningTime = node.now().running

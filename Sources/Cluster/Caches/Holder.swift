@@ -14,6 +14,9 @@
 // state machine, in the order in which it carries them out. A cache node therefore never learns of
 // a change that this node's own checks do not see. It also gets a setting before any lease that
 // covers that setting.
+//
+// A lookup or scan may have left a cache node before a purge order reached it. The records of that
+// tenant may be deleted by now, so the answer never lets the cache node allow its recipients.
 
 public import Suppression
 
@@ -103,6 +106,8 @@ public struct Holder: Sendable {
         let people: [Person]
         let stalenessNanos: UInt64?
         var bootNanos: UInt64 = 0
+        /// The checks of a scan.
+        var queries: [Query] = []
         /// The write's ID and outcome, if the records are read to answer a write; nil for a lookup.
         var written: (id: Recipient, outcome: HandedOutcome)?
     }
@@ -117,6 +122,7 @@ public struct Holder: Sendable {
     var handedCount: UInt64 = 0
     private var interest: Interest?
     private var lease = Lease.void
+    private var purged: PurgeOrders = PurgeOrders()
     private var links: [Int] = []
     /// The time of the previous event; it is read only when the simulator injects a deliberate bug.
     private var beforeNanos: UInt64 = 0
@@ -168,6 +174,7 @@ public struct Holder: Sendable {
         _ now: Instant,
         _ effects: inout [HolderEffect]
     ) {
+        for register in registers { notePurge(register) }
         guard linksCount < Limits.guestsCount else { return effects.append(.end(link)) }
         var notes = interest.take() ?? Interest(linesCount: bounds.interestLinesCount)
         let tables = linksCount / Limits.interestLinksCount + 1
@@ -178,6 +185,13 @@ public struct Holder: Sendable {
         let at = guests.firstIndex { $0 == nil } ?? guests.count
         if at == guests.count { guests.append(guest) } else { guests[at] = guest }
         feed(at, &effects)
+    }
+
+    private mutating func notePurge(_ register: Register) {
+        guard let tenant = PurgeOrders.tenant(orderedBy: register.name),
+            !bugs.has(.purgedTenantVouched)
+        else { return }
+        purged.insert(tenant)
     }
 
     /// Sends the next part of the settings that a cache node lacks, if the connection has room.
@@ -233,7 +247,9 @@ public struct Holder: Sendable {
             if !bugs.has(.interestAfterReading) { note(people, at, now) }
             effects.append(.read(readingsCount, people))
         case .scan(let number, let scan):
-            if beginReading(number, [], at, now) { effects.append(.decide(readingsCount, scan)) }
+            guard beginReading(number, [], at, now) else { return }
+            readings[readingsCount]?.queries = scan.queries
+            effects.append(.decide(readingsCount, scan))
         case .write(let write, let isAgain): hand(write, isAgain: isAgain, link, &effects)
         // Other state machines of the node handle these messages.
         case .rollout, .counts: break
@@ -324,7 +340,9 @@ public struct Holder: Sendable {
             if fits { marks += found.marks }
             // Mark incomplete records as partial, so that the cache node does not allow the
             // recipient.
-            if !found.isWhole || !fits, !bugs.has(.partsVouched) { partial.append(peopleCount) }
+            let tenant: TenantID = reading.people[peopleCount].tenant
+            let isWhole: Bool = found.isWhole && !purged.contains(tenant)
+            if !isWhole || !fits, !bugs.has(.partsVouched) { partial.append(peopleCount) }
             bytes += size
             peopleCount += 1
         }
@@ -355,6 +373,8 @@ public struct Holder: Sendable {
         guard let reading = readings.removeValue(forKey: number), let at = place(reading.link)
         else { return }
         guests[at]?.readingsCount -= 1
+        var verdicts: VerdictList = verdicts
+        if !purged.isEmpty { withholdAllows(&verdicts, of: reading.queries) }
         let staleness: UInt64? =
             bugs.has(.scanBeforeLease)
             ? lease.stalenessNanos(now: now.bootNanos) : reading.stalenessNanos
@@ -365,6 +385,19 @@ public struct Holder: Sendable {
             verdicts: verdicts
         )
         send(.verdicts(answer), at, &effects)
+    }
+
+    /// Replaces the allows of purged tenants with `unknown`; a run of one tenant costs one lookup.
+    private func withholdAllows(_ verdicts: inout VerdictList, of queries: [Query]) {
+        var kept: TenantID?
+        for at in 0..<min(queries.count, verdicts.decisions.count)
+        where queries[at].person.tenant != kept {
+            if !purged.contains(queries[at].person.tenant) {
+                kept = queries[at].person.tenant
+            } else if verdicts.decisions[at] == .allow {
+                verdicts.set(.unknown, at: at)
+            }
+        }
     }
 
     // MARK: what the Core does
@@ -378,7 +411,9 @@ public struct Holder: Sendable {
         case .show(_, let change):
             guard !guests.isEmpty else { return }
             tell(change, now, &effects)
-            if let register = change.register { tell(register, &effects) }
+            guard let register = change.register else { return }
+            notePurge(register)
+            tell(register, &effects)
         case .vouch(let lease): self.lease = lease
         case .persist(_, let change):
             // This bug, which only tests enable, reports a consent before its commit, although a

@@ -70,7 +70,7 @@ public struct ImportRepeats: Equatable, Sendable {
         }
     }
 
-    static let kind: UInt8 = 9
+    static let kind: UInt8 = Change.repeatsKind
     /// Lists in one note, 162 bytes each at most, or withdrawn intervals, 36 bytes each.
     private static let entriesCount: Int = 256
 

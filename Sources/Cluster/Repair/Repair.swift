@@ -9,6 +9,9 @@
 // from a sketch that shows all that was committed, and compares once more after each mending.
 // RepairJudge.swift tells lost records from writes in flight (DESIGN 7).
 //
+// Two nodes compare only while they have the same purge orders and have finished deleting.
+// Otherwise each purged record would count as lost, and be copied back.
+//
 // Both sides freeze a copy first, because live cells do not decode. Everything is bounded: guests,
 // windows, bulk messages a tick, differences a conversation, rounds a run, and how long anybody is
 // waited for.
@@ -75,6 +78,7 @@ public struct Repair: Sendable {
         now: RunningTime,
         into effects: inout [RepairEffect]
     ) {
+        if !bugs.has(.comparisonOutlivesOrder) { endAcrossPurges(context, now, &effects) }
         switch event {
         case .asked(let peer, let isDry, let rounds): begin(peer, isDry, rounds, now: now)
         case .frozen(let sketch, let marksCount):
@@ -98,6 +102,8 @@ public struct Repair: Sendable {
                 sessions[at].judge?.told(held, by: id.peer, isDamaged: isDamaged, nonce: nonce)
             }
         case .received(let id, .unconfirmed(let consents)): drop(consents, of: id, &effects)
+        case .received(let id, .open(let state)):
+            opened(id, state, ordersHash: context.ordersHash, now: now, &effects)
         case .received(let id, let message): received(id, message, now: now, &effects)
         case .found(let id, let found, let gaps):
             with(id) { $0.found(found, gaps, now: now, &effects) }
@@ -127,7 +133,7 @@ public struct Repair: Sendable {
             sessions[at].pump(&budget, &effects)
         }
         settleEnded(now, &effects)
-        goOn(now, usesCuts: context.usesCuts && !bugs.has(.cutsNotUsed))
+        goOn(context, now, &effects)
         freezeIfNeeded(&effects)
     }
 
@@ -167,21 +173,26 @@ public struct Repair: Sendable {
     }
 
     /// The next conversation of the run, when it is time.
-    private mutating func goOn(_ now: RunningTime, usesCuts: Bool) {
+    private mutating func goOn(
+        _ context: RepairContext,
+        _ now: RunningTime,
+        _ effects: inout [RepairEffect]
+    ) {
         guard let current = run, current.id == nil, now >= current.nextAt else { return }
         nextNumber += 1
         let peer = current.report.peer
         let id = RepairID(peer: peer, number: nextNumber * 2 + (own < peer ? 0 : 1))
-        sessions.append(
-            RepairSession(
-                id,
-                isInitiator: true,
-                isDry: current.isDry,
-                usesCuts: usesCuts,
-                now: now,
-                bugs: bugs
-            )
+        var session: RepairSession = RepairSession(
+            id,
+            isInitiator: true,
+            isDry: current.isDry,
+            usesCuts: context.usesCuts && !bugs.has(.cutsNotUsed),
+            now: now,
+            bugs: bugs
         )
+        session.ordersHash = context.ordersHash
+        if context.ordersHash == nil { session.postpone(&effects) }
+        sessions.append(session)
         run?.id = id
         run?.roundsCount += 1
     }
@@ -206,13 +217,7 @@ public struct Repair: Sendable {
         now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
-        guard let sketch else {
-            let isAwaited = !sessions[at].isInitiator || sessions[at].phase != .freezing
-            sessions[at].failure = .notReady
-            sessions[at].phase = .ended
-            if isAwaited { sessions[at].send(.refused(.notReady), &effects) }
-            return
-        }
+        guard let sketch else { return sessions[at].postpone(&effects) }
         sessions[at].heardAt = now
         sessions[at].ours = sketch
         sessions[at].mine = RepairState(
@@ -220,7 +225,8 @@ public struct Repair: Sendable {
             marksCount: marksCount,
             isDamaged: isDamaged || isJoining,
             isDry: sessions[at].isDry,
-            usesCuts: sessions[at].judge != nil
+            usesCuts: sessions[at].judge != nil,
+            ordersHash: sessions[at].ordersHash ?? 0
         )
         if sessions[at].isInitiator {
             sessions[at].phase = .opening
@@ -238,9 +244,6 @@ public struct Repair: Sendable {
         now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
-        if case .open(let state) = message {
-            return opened(id, state, now: now, &effects)
-        }
         guard let at = sessions.firstIndex(where: { $0.id == id }) else {
             // Of a conversation that has ended here; only an answer to an answer could go on.
             return
@@ -268,6 +271,7 @@ public struct Repair: Sendable {
     private mutating func opened(
         _ id: RepairID,
         _ state: RepairState,
+        ordersHash: UInt64?,
         now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
@@ -287,6 +291,9 @@ public struct Repair: Sendable {
         guard !isJoining || !isTheirs else { return guest.send(.refused(.busy), &effects) }
         guard isTheirs, sessions.count(where: { !$0.isInitiator }) < Limits.repairGuestsCount
         else { return guest.send(.refused(isTheirs ? .busy : .confused), &effects) }
+        guard let ordersHash, ordersHash == state.ordersHash || bugs.has(.comparesAcrossOrders)
+        else { return guest.postpone(&effects) }
+        guest.ordersHash = ordersHash
         guest.theirs = state
         sessions.append(guest)
     }
@@ -309,6 +316,19 @@ public struct Repair: Sendable {
     }
 
     // MARK: ends
+
+    /// Ends the conversations that began before a purge order, before they take another event.
+    private mutating func endAcrossPurges(
+        _ context: RepairContext,
+        _ now: RunningTime,
+        _ effects: inout [RepairEffect]
+    ) {
+        for at in sessions.indices
+        where sessions[at].phase != .ended && sessions[at].ordersHash != context.ordersHash {
+            sessions[at].postpone(&effects)
+        }
+        settleEnded(now, &effects)
+    }
 
     private mutating func giveUpSilent(_ now: RunningTime) {
         for at in sessions.indices

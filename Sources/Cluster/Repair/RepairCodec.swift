@@ -96,8 +96,8 @@ extension RepairMessage {
     /// Bytes of the whole message, sealing and framing aside.
     var encodedBytes: Int {
         switch self {
-        case .open: 6 + RepairState.encodedBytes
-        case .opened(_, let samples): 6 + RepairState.encodedBytes + 2 * samples.count
+        case .open(let state): 6 + state.encodedBytes
+        case .opened(let state, let samples): 6 + state.encodedBytes + 2 * samples.count
         case .cells(let scope, _, let cells): 6 + scope.encodedBytes + 2 + 10 * cells.count
         case .more(let scope, _, _): 6 + scope.encodedBytes + 4
         case .want(let ids), .unresolved(let ids), .shared(let ids): 6 + 8 * ids.count
@@ -242,13 +242,15 @@ extension HeldSet {
 }
 
 extension RepairState {
-    static let encodedBytes = 19
+    var encodedBytes: Int { ordersHash == 0 ? 19 : 27 }
 
     func encode(into out: inout [UInt8]) {
         out.append(bigEndian: digest.sum)
         out.append(bigEndian: digest.check)
         out.append(bigEndian: marksCount)
-        out.append((isDamaged ? 1 : 0) | (isDry ? 2 : 0) | (usesCuts ? 4 : 0))
+        let flags: UInt8 = (isDamaged ? 1 : 0) | (isDry ? 2 : 0) | (usesCuts ? 4 : 0)
+        out.append(ordersHash == 0 ? flags : flags | 8)
+        if ordersHash != 0 { out.append(bigEndian: ordersHash) }
     }
 
     init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
@@ -256,7 +258,9 @@ extension RepairState {
         digest = MarkDigest(sum: sum, check: try cursor.u16(bytes))
         marksCount = try cursor.sequence(bytes)
         let flags = try cursor.u8(bytes)
-        guard flags < 8 else { throw .malformed }
+        let hash: UInt64 = flags & 8 == 0 ? 0 : try cursor.u64(bytes)
+        guard flags < 16, (hash == 0) == (flags & 8 == 0) else { throw .malformed }
+        ordersHash = hash
         usesCuts = flags & 4 != 0
         isDamaged = flags & 1 != 0
         isDry = flags & 2 != 0

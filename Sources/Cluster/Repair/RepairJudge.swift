@@ -23,14 +23,18 @@ public struct RepairContext: Sendable {
     public let others: [(node: NodeID, isLinked: Bool)]
     /// Whether all nodes understand cuts: the cluster is finalized at format 4 or later.
     public let usesCuts: Bool
+    /// `PurgeProgress.comparisonHash`: 0 without purges, and nil while one is unfinished.
+    public let ordersHash: UInt64?
 
     /// Puts a context together.
     public init(
         own: Origin,
         held: HeldSet,
         others: [(node: NodeID, isLinked: Bool)],
-        usesCuts: Bool
+        usesCuts: Bool,
+        ordersHash: UInt64? = 0
     ) {
+        self.ordersHash = ordersHash
         self.own = own
         self.held = held
         self.others = others

@@ -74,6 +74,8 @@ public struct RepairState: Equatable, Sendable {
     public let isDry: Bool
     /// Rows are judged against a cut, so that writes in flight are no differences.
     public let usesCuts: Bool
+    /// The hash of its purge orders; 0 without any.
+    public let ordersHash: UInt64
 
     /// Puts a state together.
     public init(
@@ -81,8 +83,10 @@ public struct RepairState: Equatable, Sendable {
         marksCount: UInt64,
         isDamaged: Bool,
         isDry: Bool,
-        usesCuts: Bool = false
+        usesCuts: Bool = false,
+        ordersHash: UInt64 = 0
     ) {
+        self.ordersHash = ordersHash
         self.usesCuts = usesCuts
         self.digest = digest
         self.marksCount = marksCount
@@ -114,7 +118,7 @@ public struct RepairCounts: Equatable, Sendable {
 
 /// Why a node does not compare now.
 public enum RepairRefusal: UInt8, Sendable {
-    /// Its sketch is still being read from the disk.
+    /// Its sketch is still being read from the disk, or a purge has yet to finish on both nodes.
     case notReady = 1
     /// Enough peers compare with it already.
     case busy = 2
@@ -166,6 +170,9 @@ public enum RepairMessage: Equatable, Sendable {
     /// The first version of the protocol that has it.
     var firstVersion: UInt16 {
         switch self {
+        case .open(let state) where state.ordersHash != 0,
+            .opened(let state, _) where state.ordersHash != 0:
+            Feature.tenantPurge.firstFormat
         case .open(let state), .opened(let state, _):
             state.usesCuts ? Feature.repairCuts.firstFormat : 1
         case .askHeld, .held, .unresolved, .shared, .verdict, .unconfirmed, .verify, .verified:

@@ -28,6 +28,8 @@ struct RepairSession: Sendable {
     let id: RepairID
     let isInitiator: Bool
     let isDry: Bool
+    /// `RepairContext.ordersHash` when the conversation began.
+    var ordersHash: UInt64? = 0
     var phase = Phase.freezing
     /// The freeze under way was ordered after this conversation began.
     var isFreezeOrdered = false
@@ -265,6 +267,13 @@ struct RepairSession: Sendable {
         case .open, .opened: end(.confused, &effects)
         case .took, .askHeld, .held, .unconfirmed, .verify, .verified: break
         }
+    }
+
+    /// Ends the conversation so that its initiator tries again, and tells a peer that waits.
+    mutating func postpone(_ effects: inout [RepairEffect]) {
+        if !isInitiator || phase != .freezing { send(.refused(.notReady), &effects) }
+        failure = .notReady
+        phase = .ended
     }
 
     mutating func end(_ cause: RepairRefusal, _ effects: inout [RepairEffect]) {

@@ -94,8 +94,12 @@ public struct SettingsRepair: Sendable {
         now: RunningTime,
         isSigned: (Register) -> Bool
     ) -> [Step] {
-        table.update(outdated ?? Set(signatories.believed.keys), from: signatories.believed)
-        outdated = []
+        var names: Set<[UInt8]> = outdated.take() ?? Set(signatories.believed.keys)
+        let batch: Set<[UInt8]> = Set(names.prefix(Limits.reviewedSettingsCount))
+        table.update(batch, from: signatories.believed)
+        names.subtract(batch)
+        outdated = names
+        guard names.isEmpty else { return [.again] }
         table.shown = writes.shown
         table.isWhole = !isDamaged
         var steps: [Step] = []
@@ -145,6 +149,8 @@ public struct SettingsRepair: Sendable {
                 counts.conflicts += 1
                 continue
             }
+            // The peer has missed the purge, and gets the order in this comparison.
+            if merged.purged.purgedOwner(ofSetting: register.name) != nil { continue }
             let isValid: Bool = bug == .signatureNotChecked || isSigned(register)
             if let fault = merged.refuses(register, isSigned: isValid) {
                 // The peer has missed the retirement, and gets it in this comparison.
@@ -158,6 +164,7 @@ public struct SettingsRepair: Sendable {
             merged.keep(register)
             taken.append(register)
         }
+        taken.removeAll { merged.purged.purgedOwner(ofSetting: $0.name) != nil }
         counts.missing = UInt64(taken.count { merged.believed[$0.name] == $0 })
         counts.written = counts.missing
         return (taken, counts)

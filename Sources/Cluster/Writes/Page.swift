@@ -86,6 +86,7 @@ public struct PageRead: Equatable, Sendable {
 ///     var assembly = PageAssembly(request, held: snapshot's held set)
 ///     while let dot = assembly.next {
 ///         target of dot in the index:
+///             a key or name whose tenant `takesOrder(of:)` took      nothing more to read
 ///             a mark's key that `assembly.joins(key)` already took   nothing more to read
 ///             a mark or register that can be read                    assembly.take(content)
 ///             a whole change of an unknown kind                      assembly.take(change)
@@ -96,11 +97,14 @@ public struct PageRead: Equatable, Sendable {
 public struct PageAssembly: Sendable {
     private let request: PageRequest
     private let isDamaged: Bool
+    private let purged: PurgeOrders
+    private let bugs: SeededBugs
     private var held: HeldSet
     private var reached: Dot?
     private var contents: [(content: Merged.Content, dots: [Dot])] = []
     private var changes: [Change] = []
     private var places: [MarkKey: Int] = [:]
+    private var orderPlaces: [TenantID: Int] = [:]
     private var dotsCount = 0
     private var bytes = 0
 
@@ -113,12 +117,47 @@ public struct PageAssembly: Sendable {
     ///   - request: what the peer wants.
     ///   - held: the held set of the snapshot from which everything is read.
     ///   - isDamaged: the node's consents may be false, and its records may lack their writes.
-    public init(_ request: PageRequest, held: HeldSet, isDamaged: Bool = false) {
+    ///   - purged: the orders that the node knows, whether or not it has deleted anything yet.
+    ///   - bugs: rules left out on purpose, in a debug build only.
+    public init(
+        _ request: PageRequest,
+        held: HeldSet,
+        isDamaged: Bool = false,
+        purged: PurgeOrders = PurgeOrders(),
+        bugs: SeededBugs = SeededBugs()
+    ) {
+        self.purged = purged
+        self.bugs = bugs
         self.request = request
         self.isDamaged = isDamaged
         self.held = held.intersection(request.wanted)
         reached = request.after
         next = self.held.first(after: request.after)
+    }
+
+    /// Answers the present write with the purge order, if the write's tenant is purged.
+    ///
+    /// A peer that held the write with neither its record nor the order would allow mail.
+    public mutating func takesOrder(of tenant: TenantID?) -> Bool {
+        guard let tenant, purged.contains(tenant) else { return false }
+        if bugs.has(.pullBlanksPurged) { passLost() } else { take(orderOf: tenant) }
+        return true
+    }
+
+    /// One entry serves many writes, because the peer stores and applies each entry.
+    private mutating func take(orderOf tenant: TenantID) {
+        guard let dot = next else { return }
+        if bugs.has(.pullSkipsPurged) { return skipDamaged() }
+        if let place = orderPlaces[tenant],
+            contents[place].dots.count < Suppression.Limits.mergedDotsCount
+        {
+            contents[place].dots.append(dot)
+            return advance(past: dot, adding: Dot.encodedBytes)
+        }
+        let order: Merged = Merged(.register(PurgeOrders.order(for: tenant)), dots: [dot])
+        orderPlaces[tenant] = contents.count
+        contents.append((order.content, order.dots))
+        advance(past: dot, adding: order.approximateBytes)
     }
 
     /// Whether the mark of this key is in the page already; then the write is added to it.
@@ -137,6 +176,11 @@ public struct PageAssembly: Sendable {
     /// The state to which the present write led.
     public mutating func take(_ content: Merged.Content) {
         guard let dot = next else { return }
+        if case .register(let register) = content,
+            let tenant = PurgeOrders.tenant(orderedBy: register.name)
+        {
+            return take(orderOf: tenant)
+        }
         if case .mark(let key, let mark) = content {
             if isDamaged, !mark.covered.isEmpty || !mark.hasSeen(dot) { return skipDamaged() }
             places[key] = contents.count
@@ -148,8 +192,12 @@ public struct PageAssembly: Sendable {
     /// The present write, whole, of a kind that this version does not know.
     public mutating func take(_ change: Change) {
         guard let dot = next, change.dot == dot else { return skipDamaged() }
-        changes.append(change)
-        advance(past: dot, adding: change.approximateBytes)
+        let kept: Change = purged.replacement(of: change) ?? change
+        if let order = kept.register, takesOrder(of: PurgeOrders.tenant(orderedBy: order.name)) {
+            return
+        }
+        changes.append(kept)
+        advance(past: dot, adding: kept.approximateBytes)
     }
 
     /// The present write leads nowhere: it is not given, and never counted as complete.
