@@ -206,6 +206,8 @@ package final class LoopDoor: Sendable {
     package let missedThrough = Atomic<UInt64>(0)
     /// The log position at which the change feed ends; written before the acknowledgments leave.
     package let feedEnd: Atomic<UInt64> = Atomic<UInt64>(0)
+    /// The number of purged tenants in the catalog that the loop uses; written by the loop.
+    package let purgedCount: Atomic<Int> = Atomic<Int>(0)
     /// Clients of the loop keep answers; written by the loop.
     package let isTracked = Atomic(false)
 

@@ -234,6 +234,7 @@ public final class Store: Sendable {
         checkpoint.tally.mends = options.mends
         try checkpoint.openFeed()
         try checkpoint.mendLargeRecords()
+        try checkpoint.readPurgeOrders()
         var isDone = false
         while !isDone {
             let page = try LogPage.read(opening.log, after: checkpoint.watermark)

@@ -27,6 +27,10 @@ public enum StoreEvent: Equatable, Sendable {
     case settingsStored(damagedCount: Int?)
     /// These rows of the table `counts` have risen.
     case counted([CountRow])
+    /// These purged tenants have no rows left, and get none again.
+    ///
+    /// The index stops naming them with a sweep that began at `erasuresCount` or later.
+    case purged([TenantID], erasuresCount: UInt64)
     /// Corrupt or missing marks were found; the count rises with each finding.
     case damaged(findingsCount: Int)
     /// Every mark was verified once more; whether they are all that this node wrote.

@@ -86,6 +86,9 @@ final class RolloutDoor: FunctionDeployments {
     private var knownGenerations: [String: (generation: UInt64, digest: ArtifactDigest?)] = [:]
     private var knownDeployers: [[UInt8]] = []
     private var knownErasedCount: Int = 0
+    private var knownPurgedCount: Int = 0
+    /// The names of purged tenants, which only the names of their functions still show.
+    private var purgedOwners: Set<String> = []
     private var knownVoters: UInt64 = 0
     private var knownCatalog: Catalog?
     private var knownLease: UInt64?
@@ -178,7 +181,11 @@ final class RolloutDoor: FunctionDeployments {
             step(.banned(catalog.banned))
             endOwnModules()
         }
-        if knownErasedCount != catalog.tenantsCount(.erased) { removeErasedFunctions() }
+        if knownErasedCount != catalog.tenantsCount(.erased)
+            || knownPurgedCount != catalog.purgedTenants.count
+        {
+            removeErasedFunctions()
+        }
         var mustRetry = false
         for (activation, generation) in catalog.activations {
             let known = knownGenerations[activation.name]
@@ -199,13 +206,30 @@ final class RolloutDoor: FunctionDeployments {
         if mustRetry { step(.trusted) }
     }
 
-    /// Stops the functions of erased tenants and deletes their files.
+    /// The tenant in a function's name, if that tenant is purged.
+    private func purgedOwner(of function: String) -> String? {
+        guard !catalog.purgedTenants.isEmpty, let owner = FunctionName(function).tenant else {
+            return nil
+        }
+        return catalog.isPurged(named: Array(owner.utf8)) ? owner : nil
+    }
+
+    /// Whether a function of a purged tenant has yet to be stopped, or its file to be deleted.
+    var hasPurgedFunctions: Bool {
+        knownPurgedCount != catalog.purgedTenants.count || !dropped.isEmpty
+    }
+
+    /// Stops the functions of erased and purged tenants and deletes their files.
     private func removeErasedFunctions() {
         let names: [String] = catalog.tenants(.erased).map {
             String(decoding: $0.name, as: UTF8.self)
         }
         knownErasedCount = names.count
-        step(.erased(tenants: Set(names)))
+        knownPurgedCount = catalog.purgedTenants.count
+        let serving: [String] = metrics.functions.withLock { $0 }.states.map(\.name)
+        let functions: [String] = machine.notices.map(\.name) + serving + knownGenerations.keys
+        purgedOwners.formUnion(functions.compactMap { purgedOwner(of: $0) })
+        step(.erased(tenants: purgedOwners.union(names)))
         knownGenerations = knownGenerations.filter { !machine.isErased($0.key) }
         for state in metrics.functions.withLock({ $0 }).states where machine.isErased(state.name) {
             metrics.functions.withLock { $0 = $0.without(state.name) }
@@ -329,6 +353,8 @@ final class RolloutDoor: FunctionDeployments {
             hold(bytes, notice.digest)
             mustNote = true
             step(.kept(notice))
+            // It came from a peer that does not have the order yet.
+            if purgedOwner(of: notice.name) != nil { removeErasedFunctions() }
             let waiting = publishing.removeValue(forKey: notice.digest) ?? []
             tell(.published(notice, waiting))
         case .spoiled(let digest, let node, let why):

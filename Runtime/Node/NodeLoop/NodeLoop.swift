@@ -123,6 +123,7 @@ final class NodeLoop: Turn {
     private(set) lazy var probation: BounceProbation = BounceProbation(on: self)
     private(set) lazy var recorder: TrafficRecorder = TrafficRecorder(on: self)
     private(set) lazy var sweeper: RetentionSweeper = RetentionSweeper(on: self)
+    private(set) lazy var purges: PurgeDriver = PurgeDriver(on: self)
     private(set) lazy var counter: CountDriver = CountDriver(on: self)
     /// What the log has committed, on its way to whoever follows it.
     var feed: FeedCoordinator
@@ -434,6 +435,7 @@ final class NodeLoop: Turn {
         case .historyMerged(let ticket, let counts): histories.merged(ticket: ticket, counts)
         case .settingsStored(let count): settings.stored(damagedCount: count)
         case .counted(let rows): counter.exchange.raised(rows)
+        case .purged(let tenants, let count): purges.emptied(tenants, erasuresCount: count)
         case .filled: keeper.filled()
         case .frozen(let sketch, let marks):
             desk.step(.frozen(sketch, marksCount: UInt64(marks)))
@@ -784,6 +786,7 @@ final class NodeLoop: Turn {
         clocks.tick()
         upgrade.tick()
         keysTick(now: now)
+        purges.tick()
         sweeper.tick(now: now)
         counter.tick(now: now)
         desk.tick()

@@ -1,8 +1,9 @@
-// Removes erased recipients from the index, in the background.
+// Removes erased recipients and purged tenants from the index, in the background.
 //
 //     an erasure is counted ──► read a page each tick ──► wait for the other nodes ──► rewrite
 //
 // `IndexErasure` decides what is replaced and when. A pass stores its position once a minute.
+// The entries of a purged tenant are pointed at its order, which waits for no other node.
 
 import AdminAPI
 import Cluster
@@ -47,6 +48,7 @@ final class IndexSweeper {
     func tick(now: UInt64) {
         // An erased write is a part of format 4, and a node without a lease may lack records.
         guard now >= dueNanos, node.holders == nil, node.catalog.has(.indexErasure),
+            !node.purges.isWaiting,
             node.lease.current.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
         else { return }
         do {
@@ -78,8 +80,16 @@ final class IndexSweeper {
     private func readPage(_ pass: inout Pass) throws {
         let last: Dot? = pass.sweep.last
         let page: [(Dot, DotTarget)] = try node.view.read { try $0.indexPage(after: last) }
+        let orders: PurgeOrders = node.purges.progress.deletable
         for (dot, target) in page {
             pass.sweep.last = dot
+            if let purged = orders.replacement(of: target, at: dot) {
+                // External IDs of other tenants stay, unless their recipients were erased.
+                let change: Change = try rules.rewritten(purged, erased: erasedRecord) ?? purged
+                pass.replacements.append((target, change))
+                pass.bytes += change.approximateBytes
+                continue
+            }
             // A write that is not held may be a list, of which only one record has come so far.
             guard let change = try replacement(of: target, at: dot), node.core.held.contains(dot)
             else { continue }
@@ -121,7 +131,7 @@ final class IndexSweeper {
     }
 
     private func isSafe(_ pass: inout Pass, _ held: HeldSet, now: UInt64) -> Bool {
-        guard !pass.replacements.isEmpty else { return true }
+        if pass.replacements.allSatisfy({ $0.after.register != nil }) { return true }
         if pass.durableSinceNanos == nil, node.core.durable(of: held) == held {
             pass.durableSinceNanos = now
         }

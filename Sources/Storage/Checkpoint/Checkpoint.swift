@@ -62,6 +62,7 @@ struct Checkpoint {
     var isFed = true
     /// Counts that have risen since the checkpointer last reported them.
     var raisedCounts: [CountRow] = []
+    var purge: Purge = Purge()
 
     /// Goes on after `watermark`.
     init(
@@ -101,6 +102,7 @@ struct Checkpoint {
         stops: () -> Bool = { false }
     ) throws(StorageError) -> Bool {
         precondition(through >= watermark, "the watermark only rises")
+        let changes: ArraySlice<LoggedChange> = purge.filtered(changes)
         var order: [Place] = []
         order.reserveCapacity(changes.reduce(0) { $0 + $1.change.markCount })
         for at in changes.indices {

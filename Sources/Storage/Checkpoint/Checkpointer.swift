@@ -29,6 +29,8 @@ struct Checkpointer {
     private var pace: VerifyPace?
     /// The findings of damage that the node has been told of.
     private var toldFindingsCount = 0
+    /// The findings of damage after which the rows of purged tenants were looked for again.
+    private var purgedFindingsCount: Int = 0
 
     /// Prepares a checkpointer that goes on where `checkpoint` is.
     init(
@@ -122,17 +124,41 @@ struct Checkpointer {
         case .keyUses(let bytes): try checkpoint.keep(keyUses: bytes)
         case .trimFeed(let last):
             if try checkpoint.trimFeed(through: last) { handover.putBack(errand) }
-        case .history(let change): if let event = try change.run(state) { outlet.send(event) }
+        case .history(let change):
+            if let event = try checkpoint.purge.filtered(change).run(state) { outlet.send(event) }
         case .fill(let next): fill = FilterFill(next)
         case .expire(var expiry):
             let hasMore = try expiry.step(state, limit: Limits.expiryMarksCount)
             if hasMore { handover.putBack(.expire(expiry)) }
         case .counts(let change):
-            let rows: [CountRow] = try change.run(state, nowMillis: checkpoint.wallMillis())
+            let kept: CountChange = checkpoint.purge.filtered(change)
+            let rows: [CountRow] = try kept.run(state, nowMillis: checkpoint.wallMillis())
             if !rows.isEmpty { outlet.send(.counted(rows)) }
         case .index(let rewrite): try rewrite.run(state)
         case .erase(let tenant): if try state.eraseRows(of: tenant) { handover.putBack(errand) }
+        case .purge(let tenants): try purge(tenants)
         }
+    }
+
+    /// Adds tenants to those that are being purged, and deletes the next rows.
+    private mutating func purge(_ tenants: [TenantID]) throws(StorageError) {
+        let began: UInt64 = monotonicNanoseconds()
+        try checkpoint.beginPurge(of: tenants)
+        guard !checkpoint.purge.pending.isEmpty else { return }
+        let (emptied, erasuresCount) = try checkpoint.purgeRows()
+        tellFindings()
+        try report(since: began)
+        if !emptied.isEmpty { outlet.send(.purged(emptied, erasuresCount: erasuresCount)) }
+        if !checkpoint.purge.pending.isEmpty { handover.putBack(.purge([])) }
+    }
+
+    /// Mending may have reinserted a purged tenant's record that a corrupt key had hidden.
+    private mutating func purgeAgainAfterMending() {
+        guard checkpoint.tally.mends, checkpoint.tally.findingsCount > purgedFindingsCount,
+            !checkpoint.purge.orders.isEmpty
+        else { return }
+        purgedFindingsCount = checkpoint.tally.findingsCount
+        handover.ask(.purge(Array(checkpoint.purge.orders.tenants)))
     }
 
     private mutating func mergeAll(_ changes: ArraySlice<LoggedChange>) throws(StorageError) {
@@ -255,6 +281,7 @@ struct Checkpointer {
             outlet.send(.verified(isWhole: isWhole))
             if let audit { outlet.send(.audited(audit)) }
             if let proof { outlet.send(.proved(isEqual: proof)) }
+            purgeAgainAfterMending()
             if !isWhole { try checkpoint.unsealPrints() }
         }
         return checkpoint.tally.isWalking || isFilling

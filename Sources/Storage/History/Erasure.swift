@@ -16,6 +16,15 @@ extension Person {
     public var erasure: MarkKey { MarkKey(person: self, scope: .tenant, reason: .erasure) }
 }
 
+extension TenantID {
+    /// The eight bytes with which the keys of the tenant's rows begin.
+    var key: [UInt8] {
+        var key: [UInt8] = []
+        key.append(bigEndian: raw)
+        return key
+    }
+}
+
 extension WriteTransaction {
     /// Whether an erasure stands; a damaged mark says no, as nothing erased comes back.
     func isErased(_ person: Person, _ tables: StateTables) throws(StorageError) -> Bool {
@@ -110,6 +119,21 @@ extension WriteTransaction {
         }
     }
 
+    /// Deletes at most `limit` rows of a tenant, table by table, and returns how many.
+    func deleteRows(of tenant: TenantID, in all: [Table], limit: Int) throws(StorageError) -> Int {
+        let prefix: [UInt8] = tenant.key
+        var count: Int = 0
+        for table in all {
+            while count < limit, let key = try firstKey(from: prefix, in: table),
+                key.starts(with: prefix)
+            {
+                guard try delete(key, in: table) else { throw .corruptStructure }
+                count += 1
+            }
+        }
+        return count
+    }
+
     func firstKey(from start: [UInt8], in table: Table) throws(StorageError) -> [UInt8]? {
         var found: [UInt8]?
         let cursor = try self.cursor(table)
@@ -121,19 +145,12 @@ extension WriteTransaction {
 extension StateFile {
     /// Deletes some rows of a tenant's history, evidence and events; true while more may be left.
     func eraseRows(of tenant: TenantID) throws(StorageError) -> Bool {
-        var prefix: [UInt8] = []
-        prefix.append(bigEndian: tenant.raw)
         let transaction = try WriteTransaction(environment)
-        var count: Int = 0
-        for table in [tables.history, tables.evidence, tables.events] {
-            while count < Limits.erasedRowsCount,
-                let key = try transaction.firstKey(from: prefix, in: table),
-                key.starts(with: prefix)
-            {
-                try transaction.delete(key, in: table)
-                count += 1
-            }
-        }
+        let count: Int = try transaction.deleteRows(
+            of: tenant,
+            in: [tables.history, tables.evidence, tables.events],
+            limit: Limits.erasedRowsCount
+        )
         try transaction.countErasure(tables)
         try transaction.commit()
         return count == Limits.erasedRowsCount

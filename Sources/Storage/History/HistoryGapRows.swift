@@ -111,6 +111,11 @@ extension WriteTransaction {
     func deleteGaps(of person: Person, _ tables: StateTables) throws(StorageError) {
         var prefix: [UInt8] = []
         person.encode(into: &prefix)
+        try deleteGaps(withPrefix: prefix, tables)
+    }
+
+    /// Deletes the gaps of the records whose keys begin with these bytes.
+    func deleteGaps(withPrefix prefix: [UInt8], _ tables: StateTables) throws(StorageError) {
         let count: UInt64 = try deleteGapRows(withPrefix: prefix, tables)
         guard count > 0, var stored = try storedFloor(tables) else { return }
         stored.gapsCount &-= count

@@ -116,6 +116,12 @@ extension ReadTransaction {
         return try number(.erasuresSwept) == count ? nil : IndexSweep(erasuresCount: count)
     }
 
+    /// Whether a pass has ended that began when the counter `erasures` had reached this value.
+    package func hasSweptIndex(erasuresCount: UInt64) throws(StorageError) -> Bool {
+        guard let swept = try number(.erasuresSwept) else { return false }
+        return swept >= erasuresCount
+    }
+
     /// Whether a record has history or evidence of a write, or an external ID if `dot` is nil.
     package func hasRow(of key: MarkKey, _ dot: Dot?) throws(StorageError) -> Bool {
         var bytes: [UInt8] = []

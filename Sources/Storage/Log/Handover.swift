@@ -90,6 +90,8 @@ final class Handover: Sendable {
         case history(HistoryChange)
         /// Go on deleting a tenant's evidence and history.
         case erase(TenantID)
+        /// Begin to purge these tenants, and go on with earlier ones. These never replace another.
+        case purge([TenantID])
         /// Change the table `counts`. These never replace one another.
         case counts(CountChange)
         /// Replace entries of the index. These never replace one another.
@@ -98,7 +100,7 @@ final class Handover: Sendable {
         /// Whether it waits until no merge is due: there may be a million changes to forget.
         var isPatient: Bool {
             switch self {
-            case .trimFeed, .expire, .erase: true
+            case .trimFeed, .expire, .erase, .purge: true
             default: false
             }
         }
