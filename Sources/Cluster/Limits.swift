@@ -27,6 +27,8 @@ public enum Limits {
     public static let unsignedGenerationsEnd: UInt64 = 1 << 32
     /// Admin keys that a roster names, and retired ones that it remembers: 34 bytes each.
     public static let rosterKeysCount = 128
+    /// Settings that a node reviews after a retirement, or hashes for repair, in one turn: 5 ms.
+    static let reviewedSettingsCount: Int = 512
     /// Bytes of a setting's name: on a disk 68 more stand before it (Filing.swift).
     public static let settingNameBytes = Suppression.Limits.registerNameBytes - 68
     /// Bytes of a setting's value: with name and signature it fits a change on any disk.

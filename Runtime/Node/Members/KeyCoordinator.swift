@@ -40,6 +40,8 @@ extension NodeLoop {
             readKeyFile()
         }
         tellDoubted(before: provenNanos ?? 0)
+        // A new signature alone renews no catalog, and must not pile up for one later turn.
+        if signatories.review() { renewCatalog() }
         adminService.retryKeyChanges(now: self.now().running)
     }
 

@@ -31,14 +31,24 @@ struct SettingsTable: HistoryTables, Sendable {
     /// Reads the settings of these names again.
     mutating func update(_ names: Set<[UInt8]>, from believed: [[UInt8]: Register]) {
         guard !names.isEmpty else { return }
-        entries.removeAll { names.contains($0.register.name) }
+        var added: [Entry] = []
+        var removed: Set<[UInt8]> = []
         for name in names {
-            guard let register = believed[name] else { continue }
-            let signed: [UInt8] = register.signedBytes()
             let nameHash: UInt64 = SipHash.checksum.hash(name.span)
+            let first: Int = count { $0.nameHash < nameHash }
+            let place: Int? = entries[first...].prefix { $0.nameHash == nameHash }
+                .firstIndex { $0.register.name == name }
+            guard let register = believed[name] else {
+                if place != nil { removed.insert(name) }
+                continue
+            }
+            let signed: [UInt8] = register.signedBytes()
             let checksum: UInt64 = SipHash.checksum.hash(signed.span)
-            entries.append(Entry(nameHash: nameHash, checksum: checksum, register: register))
+            let entry: Entry = Entry(nameHash: nameHash, checksum: checksum, register: register)
+            if let place { entries[place] = entry } else { added.append(entry) }
         }
+        if !removed.isEmpty { entries.removeAll { removed.contains($0.register.name) } }
+        entries += added
         entries.sort { ($0.nameHash, $0.checksum) < ($1.nameHash, $1.checksum) }
     }
 
@@ -81,10 +91,15 @@ struct SettingsTable: HistoryTables, Sendable {
 
     /// The first entry at or after a position.
     private func index(of position: [UInt8]) -> Int {
+        count { $0.position.lexicographicallyPrecedes(position) }
+    }
+
+    /// The number of entries before a place in their order, by binary search.
+    private func count(before isBefore: (Entry) -> Bool) -> Int {
         var (low, high): (Int, Int) = (0, entries.count)
         while low < high {
             let middle: Int = (low + high) / 2
-            if entries[middle].position.lexicographicallyPrecedes(position) {
+            if isBefore(entries[middle]) {
                 low = middle + 1
             } else {
                 high = middle

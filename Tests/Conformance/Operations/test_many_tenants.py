@@ -13,6 +13,7 @@ from api import Api
 from backups import ROOT_KEY, backed_up, restored
 from cluster import address, eventually, quell
 from dark import admin, alive
+from joining import joiner
 from mails import hand
 from rekeying import verb
 from tenancy import Admin, add_tenants, logo
@@ -47,12 +48,17 @@ def test_mailto_of_a_tenant_that_a_restore_lost(fresh, tmp_path: Path) -> None:
     assert checked["results"][0]["decision"] == "deny"
 
 
-def test_retiring_an_admin_key_in_batches(fresh) -> None:
-    """Every setting is signed again exactly once, and is in effect before and after a restart."""
+@pytest.mark.parametrize("count", [90, pytest.param(180, marks=pytest.mark.slow)])
+def test_retiring_an_admin_key_in_batches(fresh, count: int) -> None:
+    """Every setting is signed again exactly once, and is in effect before and after a restart.
+
+    180 tenants have more settings than a node reviews, or hashes for repair, in one turn.
+    """
     one = fresh()
     node = one.node
-    keys = add_tenants(node, 90)
+    keys = add_tenants(node, count)
     first = json.loads(verb(node, "admin-key", "list", "--json"))["admin_keys"][0]["id"]
+    signed = verb(node, "admin-key", "show", first)
     one.admin_key = verb(node, "admin-key", "add", "next", *ROOT_KEY)
     said = verb(node, "admin-key", "rm", first, "--yes", *ROOT_KEY)
     assert 3 * len(keys) < int(re.findall(r"(\d+) settings", said)[0]) < 3 * len(keys) + 30, said
@@ -61,6 +67,11 @@ def test_retiring_an_admin_key_in_batches(fresh) -> None:
         path = "/v1/check?stream=*&address=a%40example.com"
         return {Api(node, key).send("GET", path).status for key in keys.values()}
     assert statuses() == {200}
+    of_tenant = re.compile(r"^(tenant|key|token-key)\b", re.M)
+    assert len(of_tenant.findall(signed)) >= 3 * count
+    eventually(lambda: not of_tenant.search(verb(node, "admin-key", "show", first)), "the review")
+    joiner(one, "n2", "z2", node.entry["peer"])
+    assert verb(node, "repair", "--dry-run").endswith("all equal")
     node.stop()
     node.run()
     assert statuses() == {200}
