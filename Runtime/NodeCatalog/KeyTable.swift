@@ -8,8 +8,8 @@ struct KeyTable: Sendable {
     private(set) var byPrincipal: ShardedTable<UInt64, KnownKey> = ShardedTable()
     private(set) var byOwner: ShardedTable<SettingOwner, KnownKey> = ShardedTable()
     private(set) var ownersByTenant: ShardedTable<TenantID, Set<SettingOwner>> = ShardedTable()
-    /// When the keys of `byPrincipal` expire, in milliseconds since 1970 and in no order.
-    private(set) var expiries: [UInt64] = []
+    /// When the keys of `byPrincipal` expire, in milliseconds since 1970, by principal.
+    private(set) var expiries: [UInt64: UInt64] = [:]
     /// The keys of `byPrincipal` that are not revoked.
     private(set) var unrevokedCount: Int = 0
     /// Keys that share their principal with one of a later name, which is the one that counts.
@@ -34,9 +34,6 @@ struct KeyTable: Sendable {
         if let old = byPrincipal[principal] {
             all.append(old)
             if !old.isRevoked { unrevokedCount -= 1 }
-            if let place = old.limits.expiresMillis.flatMap({ expiries.lastIndex(of: $0) }) {
-                expiries.remove(at: place)
-            }
         }
         change(&all)
         all.sort { $0.order < $1.order }
@@ -44,7 +41,8 @@ struct KeyTable: Sendable {
         byPrincipal[principal] = new
         hidden[principal] = all.isEmpty ? nil : all
         if new?.isRevoked == false { unrevokedCount += 1 }
-        if let millis = new?.limits.expiresMillis { expiries.append(millis) }
+        let millis: UInt64? = new?.limits.expiresMillis
+        if expiries[principal] != millis { expiries[principal] = millis }
     }
 }
 
