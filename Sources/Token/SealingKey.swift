@@ -35,17 +35,12 @@ struct SealingKey: Sendable {
     }
 
     static func derive(_ master: [UInt8], _ context: [UInt8], _ purpose: String) -> SymmetricKey {
-        HKDF<SHA256>.deriveKey(
-            inputKeyMaterial: SymmetricKey(data: master),
-            salt: context,
-            info: Array(purpose.utf8),
-            outputByteCount: 32
-        )
+        SymmetricKey(data: bytes(master, context, purpose))
     }
 
     /// The derived key as bytes, for parts that have their own cipher.
     static func bytes(_ master: [UInt8], _ context: [UInt8], _ purpose: String) -> [UInt8] {
-        unsafe derive(master, context, purpose).withUnsafeBytes { unsafe Array($0) }
+        hkdfKey(secret: master, salt: context, purpose: Array(purpose.utf8))
     }
 
     /// Seals deterministically.

@@ -47,6 +47,23 @@ import Testing
         }
     }
 
+    @Test("derives the same keys as Crypto's HKDF, also without a salt")
+    func derives() {
+        var random = SplitMix(seed: 4)
+        for count in 0...130 {
+            let (master, salt) = (bytes(32, &random), bytes(count, &random))
+            let purpose: [UInt8] = bytes(count % 40, &random)
+            let expected: SymmetricKey = HKDF<SHA256>.deriveKey(
+                inputKeyMaterial: SymmetricKey(data: master),
+                salt: salt,
+                info: purpose,
+                outputByteCount: 32
+            )
+            let found: [UInt8] = hkdfKey(secret: master, salt: salt, purpose: purpose)
+            #expect(SymmetricKey(data: found) == expected, "\(count)")
+        }
+    }
+
     @Test("opens nothing of which one bit is another, or that is cut")
     func refuses() {
         var random = SplitMix(seed: 2)

@@ -2,7 +2,9 @@
 #include "ccipher.h"
 
 #include <CCryptoBoringSSL_aead.h>
+#include <CCryptoBoringSSL_digest.h>
 #include <CCryptoBoringSSL_err.h>
+#include <CCryptoBoringSSL_hkdf.h>
 #include <CCryptoBoringSSL_mem.h>
 #include <CCryptoBoringSSL_sha2.h>
 #include <string.h>
@@ -19,6 +21,11 @@ bool quell_cipher_run(bool seals, const void *key, const uint8_t *input, size_t 
     EVP_AEAD_CTX_cleanup(&context);
     if (!is_done) ERR_clear_error();
     return is_done;
+}
+
+bool quell_cipher_derive(const uint8_t *secret, size_t secret_bytes, const uint8_t *salt,
+                         size_t salt_bytes, const uint8_t *info, size_t info_bytes, uint8_t *out) {
+    return HKDF(out, 32, EVP_sha256(), secret, secret_bytes, salt, salt_bytes, info, info_bytes);
 }
 
 void quell_cipher_hmac_prepare(const void *key, void *states) {
