@@ -36,7 +36,10 @@ struct TrailVerb: ParsableCommand {
                 print(act.json)
                 continue
             }
-            table.add(TrailVerb.cells(of: act, after: &settings), piped: act.line)
+            // The sentences take milliseconds each, and a pipe does not get them.
+            let cells: [String] =
+                Terminal.isInteractive ? TrailVerb.cells(of: act, after: &settings) : []
+            table.add(cells, piped: act.line)
         }
         if !options.json { table.write() }
         guard nodes.unreached.isEmpty else {

@@ -92,16 +92,19 @@ struct AdminKeyVerb: ParsableCommand {
                 try client.adminKeys(id: id)
             }
             if options.json { return print(keys.listing.json) }
-            if Terminal.isInteractive {
-                print(
-                    "This key has signed \(Terminal.count(keys.signed.count, "current setting")):"
-                )
+            guard Terminal.isInteractive else {
+                for line in keys.signed { print(line) }
+                return
             }
+            print("This key has signed \(Terminal.count(keys.signed.count, "current setting")):")
+            // Each is compiled once, for tens of thousands of lines.
+            let ids: Regex<Substring> = #/\/[0-9a-f]{16,}/#
+            let linkKey: Regex<Substring> = #/^token-key\//#
+            let ended: Regex<Substring> = #/, ended$/#
             for line in keys.signed {
-                let plain: String = line.replacing(#/\/[0-9a-f]{16,}/#, with: "")
-                    .replacing(#/^token-key\//#, with: "link key ")
-                    .replacing(#/, ended$/#, with: " (removed)")
-                print("  " + plain, piped: line)
+                let plain: String = line.replacing(ids, with: "")
+                    .replacing(linkKey, with: "link key ").replacing(ended, with: " (removed)")
+                print("  " + plain)
             }
         }
     }
