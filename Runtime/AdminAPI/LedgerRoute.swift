@@ -19,7 +19,11 @@ import Wire
 extension AdminService {
     func facts(_ call: Call, into answer: inout HTTPAnswer) throws {
         guard let notary = catalog.notary else {
-            throw Refused(.unavailable, "This node has not joined its cluster yet; try again.")
+            throw Refused(
+                .unavailable,
+                "This node has not joined its cluster yet; try again.",
+                code: .notJoined
+            )
         }
         let page = try history.facts(after: try call.place(), limit: Limits.historyPageCount)
         var bytes: [UInt8] = []
@@ -42,8 +46,8 @@ extension AdminService {
             json.nodes("nodes", cluster.keepers)
             json.key("erased_tenants")
             json.beginArray()
-            for tenant in catalog.tenants(.erased) {
-                json.string(hexText(tenant.id.raw))
+            for id in catalog.tenants(.erased).map(\.id) + catalog.purgedTenants.sorted() {
+                json.string(hexText(id.raw))
             }
             json.endArray()
             json.key("expired")

@@ -3,6 +3,11 @@
 package enum Limits {
     /// Tenants that are not deleted: every node verifies and opens all settings when it starts.
     static let tenantsCount: Int = 20_000
+    /// Days after a tenant's deletion in which a purge needs `now`: links in sent mail must work
+    /// for 60 days under Canada's CASL, and for 30 under CAN-SPAM.
+    static let purgeDelayDays: UInt64 = 60
+    /// Random bits at the end of a deletion's ID; the 44 bits before them are its time in ms.
+    static let deletionRandomBits: UInt64 = 20
     /// Seconds that a log-in of the console counts: a working day.
     static let sessionSeconds: UInt64 = 28_800
     /// Nanoseconds between two words of a node that it is held or in doubt, and three times as long

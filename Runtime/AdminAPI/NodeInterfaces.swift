@@ -147,6 +147,8 @@ package protocol HistoryReader: AnyObject {
     func acts(after place: [UInt8], limit: Int) throws -> (acts: [Act], next: [UInt8]?)
     /// Whether the tenant is to be erased and this node has nothing left to delete.
     func hasErased(_ tenant: KnownTenant) -> Bool
+    /// The hash of the catalog's purge orders once this node has finished them all; otherwise 0.
+    var finishedPurgesHash: UInt64 { get }
 }
 
 /// The versions of functions.

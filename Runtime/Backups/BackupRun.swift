@@ -45,6 +45,8 @@ package struct BackupOrder: Sendable {
     ///
     /// A damaged node makes only full backups, and no later increment may build on them.
     package var isDamaged = false
+    /// The hash of the purge orders, if the node has finished them all; otherwise 0.
+    let finishedPurges: UInt64
     let recent: RecentBackups
 
     package init(
@@ -60,6 +62,7 @@ package struct BackupOrder: Sendable {
         wholeMillis: UInt64,
         place: BackupPlace?,
         isDamaged: Bool = false,
+        finishedPurges: UInt64 = 0,
         recent: RecentBackups = RecentBackups()
     ) {
         self.store = store
@@ -74,6 +77,7 @@ package struct BackupOrder: Sendable {
         self.wholeMillis = wholeMillis
         self.place = place
         self.isDamaged = isDamaged
+        self.finishedPurges = finishedPurges
         self.recent = recent
     }
 }
@@ -219,10 +223,12 @@ package final class BackupRun: Sendable {
     /// Returns the IDs of the writes that the parent backup and its chain already contain.
     ///
     /// The result is nil if a full backup is needed, for example because the cluster was restored
-    /// or the recovery key has changed since the parent was made.
+    /// or the recovery key has changed since the parent was made. A purge needs one as soon as it
+    /// is finished; until then, a full backup would contain the tenant's records too.
     private func covered(by parent: BackupHead?, knowing held: HeldSet) -> HeldSet? {
         guard !order.isDamaged, let parent, let kept = order.seal.open(parent.witness),
-            kept.testimony.era == order.testimony.era, kept.lock == order.lock.publicKey
+            kept.testimony.era == order.testimony.era, kept.lock == order.lock.publicKey,
+            order.finishedPurges == 0 || order.finishedPurges == kept.purges
         else { return nil }
         return kept.held?.writes(knowing: held)
     }
@@ -344,6 +350,7 @@ private struct BackupWriter {
     ) throws {
         let coverage = BackupCoverage(held, intervalsCount: Limits.backupHeldIntervalsCount)
         let key = FileCipher.randomKey()
+        let inherited: UInt64? = parent.flatMap { order.seal.open($0.witness)?.purges }
         let head = BackupHead(
             clusterID: order.clusterID,
             madeMillis: Clock.wallMilliseconds(),
@@ -353,7 +360,8 @@ private struct BackupWriter {
             witness: order.seal.seal(
                 order.testimony,
                 held: order.isDamaged ? nil : coverage,
-                lock: order.lock.publicKey
+                lock: order.lock.publicKey,
+                purges: inherited ?? order.finishedPurges
             ),
             sealedKey: try order.lock.seal(key)
         )

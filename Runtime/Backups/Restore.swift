@@ -230,6 +230,11 @@ extension RestoreOrder {
         }
         let names = Set(registers.map(\.name))
         for register in old where !names.contains(register.name) {
+            // A purge order is valid only without a signature.
+            if PurgeOrders.tenant(orderedBy: register.name) != nil {
+                registers.append(register)
+                continue
+            }
             // A function's setting keeps its version number (generation). A new number would exceed
             // 2^32, and voters may write an automatic rollback only below that limit.
             let isOfVoters = register.name.starts(with: Array("function/".utf8))

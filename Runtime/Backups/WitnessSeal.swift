@@ -4,7 +4,8 @@
 //
 // The encoding starts with the testimony and ends with an authentication tag (u64). Between them, a
 // backup stores the IDs of its writes, the public recovery key and, if the list of IDs was
-// shortened, a hash (u64) of the omitted IDs.
+// shortened, a hash (u64) of the omitted IDs. After a purge, the byte 1 and a hash (u64) of the
+// purged tenants follow.
 //
 // False testimony would stop all mail, so only nodes must be able to create it. The tag is a
 // SipHash-2-4 of the cluster's ID and the preceding bytes. Its key is derived from the cluster
@@ -26,6 +27,8 @@ package struct WitnessSeal: Sendable {
         package let held: BackupCoverage?
         /// The public recovery key for which the backup is encrypted.
         var lock: [UInt8] = []
+        /// The hash of the purges that were finished before the chain's full backup; 0 for none.
+        var purges: UInt64 = 0
     }
 
     /// The size of the public recovery key in bytes; backups of early releases omit the key.
@@ -57,7 +60,8 @@ package struct WitnessSeal: Sendable {
     package func seal(
         _ testimony: Testimony,
         held: BackupCoverage? = nil,
-        lock: [UInt8] = []
+        lock: [UInt8] = [],
+        purges: UInt64 = 0
     ) -> [UInt8] {
         var out: [UInt8] = []
         testimony.encode(into: &out)
@@ -66,6 +70,10 @@ package struct WitnessSeal: Sendable {
         // Older Quell releases read the hash appended here as part of the recovery key. They
         // conclude that the key has changed and make a full backup, which is safe.
         if let earlierRuns = held?.earlierRuns { out.append(bigEndian: earlierRuns) }
+        if held != nil, purges != 0 {
+            out.append(1)
+            out.append(bigEndian: purges)
+        }
         let sum = tag(out)
         out.append(bigEndian: sum)
         return out
@@ -83,9 +91,15 @@ package struct WitnessSeal: Sendable {
             let named = try HeldSet(body.span, at: &cursor)
             let lockBytes: Int = min(body.count - cursor.offset, WitnessSeal.lockBytes)
             let lock: [UInt8] = try cursor.take(lockBytes, of: body.span)
-            let earlierRuns: UInt64? = cursor.offset < body.count ? try cursor.u64(body.span) : nil
+            // The byte before the hash of the purges makes the length of the rest odd.
+            let restBytes: Int = body.count - cursor.offset
+            let hasPurges: Bool = !restBytes.isMultiple(of: 2)
+            let hasRuns: Bool = restBytes > (hasPurges ? 9 : 0)
+            let earlierRuns: UInt64? = hasRuns ? try cursor.u64(body.span) : nil
+            if hasPurges { _ = try cursor.u8(body.span) }
+            let purges: UInt64 = hasPurges ? try cursor.u64(body.span) : 0
             let held: BackupCoverage = BackupCoverage(named: named, earlierRuns: earlierRuns)
-            return Kept(testimony: testimony, held: held, lock: lock)
+            return Kept(testimony: testimony, held: held, lock: lock, purges: purges)
         } catch { return nil }
     }
 

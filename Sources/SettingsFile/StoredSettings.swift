@@ -54,6 +54,11 @@ package struct StoredSettings {
             try tenant.readSettings(.tenant, below: [], for: byName[row.name], from: client)
             tenants.append(tenant)
         }
+        // The list omits purged tenants, whose names cannot be added again.
+        for name in Set(byName.keys).subtracting(tenants.map(\.name))
+        where try client.purgeProgress(of: name)?.isPurged == true {
+            tenants.append(StoredItem(name: name, isDeleted: true))
+        }
         self.tenants = tenants.sorted { $0.name < $1.name }
     }
 

@@ -57,7 +57,10 @@ import Wire
         #expect(node.send(.get, "/v1/tenants")?.column("tenants", "name") == ["shop"])
         #expect(node.send(.get, "/v1/link-keys?tenant=shop")?.column("link_keys", "id").count == 1)
         #expect(node.send(.delete, "/v1/tenants?tenant=shop&erase=maybe")?.status == 400)
-        #expect(node.send(.delete, "/v1/tenants?tenant=shop&erase=true")?.status == 200)
+        let erasure: String = "/v1/tenants?tenant=shop&erase=true"
+        #expect(node.sendAndWait(.delete, erasure, hasLease: false)?.status == 503)
+        #expect(node.catalog.allTenants.map(\.isDeleted) == [false])
+        #expect(node.sendAndWait(.delete, erasure)?.status == 200)
         #expect(node.catalog.allTenants.map { $0.isDeleted && $0.isErased } == [true])
         #expect(node.send(.post, "/v1/tenants", #"{"name":"shop"}"#)?.status == 409)
     }
@@ -76,11 +79,8 @@ import Wire
 
     /// Restores a tenant that the node knows, which waits for a lease.
     private func addAgain(_ name: String, hasLease: Bool = true) -> Response? {
-        #expect(node.send(.post, "/v1/tenants", #"{"name":"\#(name)","restore":true}"#) == nil)
-        let now: UInt64 = Clock.bootNanoseconds()
-        node.provenNanos = hasLease ? now : nil
-        node.tick(atNanos: now + AdminAPI.Limits.keyChangeNanos)
-        return node.deferred
+        let body: String = #"{"name":"\#(name)","restore":true}"#
+        return node.sendAndWait(.post, "/v1/tenants", body, hasLease: hasLease)
     }
 
     @Test("a restoration needs a lease, and repeated deletions add a bounded number of settings")

@@ -2,6 +2,7 @@
 
 import Backups
 import Cluster
+import EventLoop
 import FunctionHost
 import NodeAPI
 import NodeCatalog
@@ -49,8 +50,10 @@ final class FakeNode {
     private(set) var catalog: Catalog
 
     var provenNanos: UInt64?
+    var wallMillis: UInt64 = 1_800_000_000_000
     var isCloned: Bool = false
     var unready: Unready?
+    var finishedPurgesHash: UInt64 = 0
     var linkedPeers: [LinkedPeer] = []
     /// What the next writes are refused with, after they were applied locally.
     var refusal: Refusal?
@@ -132,6 +135,20 @@ final class FakeNode {
         return deferred
     }
 
+    /// Serves a request that must wait for a lease, and lets that wait end.
+    func sendAndWait(
+        _ method: HTTPMethod,
+        _ target: String,
+        _ body: String = "",
+        hasLease: Bool = true
+    ) -> Response? {
+        #expect(send(method, target, body) == nil)
+        let now: UInt64 = Clock.bootNanoseconds()
+        provenNanos = hasLease ? now : nil
+        tick(atNanos: now + AdminAPI.Limits.keyChangeNanos)
+        return deferred
+    }
+
     /// Runs the key changes that wait, as the node's tick does.
     func tick(atNanos now: UInt64) {
         service.retryKeyChanges(now: RunningTime(nanos: now))
@@ -168,7 +185,7 @@ final class FakeNode {
 extension FakeNode: AdminListener, SettingsStore {
     var isOutOfContact: Bool { false }
 
-    func now() -> Instant { Instant(bootNanos: 1, wallMillis: 1_800_000_000_000) }
+    func now() -> Instant { Instant(bootNanos: 1, wallMillis: wallMillis) }
 
     func complete(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) {
         var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)

@@ -113,6 +113,11 @@ private func backup(
         let lock: [UInt8] = [UInt8](repeating: 3, count: 32)
         let bytes = seal.seal(said, held: covered, lock: lock)
         #expect(seal.open(bytes) == WitnessSeal.Kept(testimony: said, held: covered, lock: lock))
+        for runs in [nil, 7] as [UInt64?] {
+            let coverage: BackupCoverage = BackupCoverage(named: held, earlierRuns: runs)
+            let kept = WitnessSeal.Kept(testimony: said, held: coverage, lock: lock, purges: 9)
+            #expect(seal.open(seal.seal(said, held: coverage, lock: lock, purges: 9)) == kept)
+        }
         #expect(seal.seal(said).count == 60, "what a cursor has room for")
         #expect(WitnessSeal(key: key, clusterID: 2).open(bytes) == nil)
         #expect(WitnessSeal(key: key.reversed(), clusterID: 1).open(bytes) == nil)

@@ -57,7 +57,8 @@ extension AdminService {
         with more: [(Setting, final: Bool)] = [],
         _ request: ItemRequest
     ) throws -> Disposition {
-        let id: UInt64 = now().wallMillis << 20 | UInt64.random(in: 0..<1 << 20)
+        let bits: UInt64 = Limits.deletionRandomBits
+        let id: UInt64 = now().wallMillis << bits | UInt64.random(in: 0..<1 << bits)
         let change: Deletions.Request = erases ? .erase : .delete(id: id)
         return try carryOut(change, of: own, with: more, request) { writes in
             .object { json in
@@ -65,6 +66,15 @@ extension AdminService {
                 json.field("deleted", true)
                 if !writes.contains(where: { $0.final }) { json.field("restorable", true) }
             }
+        }
+    }
+
+    /// Serves a request again once the node has every setting that was acknowledged before it.
+    func repeatWithLease(_ request: ItemRequest) throws -> Disposition {
+        var again: ItemRequest = request
+        again.isCurrent = true
+        return try whenFresh(request.exchange, by: request.admin) { [again] service in
+            _ = try again.route(service)(again)
         }
     }
 
@@ -84,12 +94,7 @@ extension AdminService {
                 "This name was deleted permanently, by an erasure or before the upgrade to format "
                     + "\(Feature.restoring.firstFormat) was finalized. Choose another name."
             )
-        case .waitForLease:
-            var again: ItemRequest = request
-            again.isCurrent = true
-            return try whenFresh(request.exchange, by: request.admin) { [again] service in
-                _ = try again.route(service)(again)
-            }
+        case .waitForLease: return try repeatWithLease(request)
         case .write(let writes):
             guard writes.count + more.count <= Cluster.Limits.changesPerWriteCount else {
                 throw Refused(.conflict, "This item has more settings than one write can hold.")

@@ -126,4 +126,6 @@ extension NodeLoop: HistoryReader {
     }
 
     func hasErased(_ tenant: KnownTenant) -> Bool { sweeper.hasErased(tenant) }
+
+    var finishedPurgesHash: UInt64 { purges.finishedHash() }
 }

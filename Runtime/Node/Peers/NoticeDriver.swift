@@ -37,6 +37,9 @@ final class NoticeDriver {
     /// What each connection was last told about the edge: cache nodes, or the full nodes.
     private var sentEdges: [PeerLinkID: PeerNotice] = [:]
     private var caches: [PeerLinkID: [CacheReport]] = [:]
+    /// The hashes of finished purges that each connection has received and reported.
+    private var sentPurges: [PeerLinkID: UInt64] = [:]
+    private var purges: [PeerLinkID: UInt64] = [:]
     private var wasReady: Bool = false
     private var nextRoundNanos: UInt64 = 0
     private var nextStoreNanos: UInt64 = 0
@@ -77,6 +80,7 @@ final class NoticeDriver {
             caches[link] = reports
             passOn(reports)
         case .fullNodes(let addresses)?: node.holders?.learn(addresses)
+        case .purged(let hash)?: purges[link] = hash
         case nil: break
         }
     }
@@ -124,6 +128,7 @@ final class NoticeDriver {
         sentProfiles = sentProfiles.filter { ids.contains($0.key) }
         sentEdges = sentEdges.filter { ids.contains($0.key) }
         caches = caches.filter { ids.contains($0.key) }
+        exchangePurges(over: links, server)
         // Again, because a report can arrive before the activation that it is about.
         passOn(relayedCaches)
         guard isFinalized, let server else { return }
@@ -164,6 +169,26 @@ final class NoticeDriver {
             nextStoreNanos = now + Limits.keyUseStoreNanos
             store()
         }
+    }
+
+    /// Tells the other members whether this node has finished purging, and passes on their reports.
+    private func exchangePurges(over links: [PeerLinkState], _ server: PeerServer?) {
+        guard !node.catalog.purged.isEmpty, !node.config.isCache, let server else { return }
+        let own: UInt64 = node.finishedPurgesHash
+        let frame: [UInt8] = PeerNotice.purged(own).encoded
+        var reports: [NodeID: UInt64] = [:]
+        for link in links where link.peer.holdsAll && !link.peer.isHandingOver {
+            reports[link.peer.node] = purges[link.id]
+            guard Feature.tenantPurge.isAvailable(in: link.protocolVersion),
+                sentPurges[link.id] != own, server.hasRoom(link.id),
+                server.send(link.id, frame.span)
+            else { continue }
+            sentPurges[link.id] = own
+        }
+        let ids: Set<PeerLinkID> = Set(links.map(\.id))
+        sentPurges = sentPurges.filter { ids.contains($0.key) }
+        purges = purges.filter { ids.contains($0.key) }
+        node.adminService.finishedPurges = reports
     }
 
     /// Stores the latest uses before the node exits.

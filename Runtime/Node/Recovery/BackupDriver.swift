@@ -315,6 +315,7 @@ final class BackupDriver: BackupControl {
                 wholeMillis: wholeMillis,
                 place: isOwn ? place : nil,
                 isDamaged: node.desk.isDamaged,
+                finishedPurges: node.finishedPurgesHash,
                 recent: place.recent
             )
             let run = BackupRun(order) { [mailbox = node.mailbox] in mailbox.post(.backup($0, $1)) }

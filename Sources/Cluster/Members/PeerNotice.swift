@@ -62,10 +62,12 @@ public enum PeerNotice: Equatable, Sendable {
     case caches([CacheReport])
     /// Tells a cache node the `host:port` of each full node; since format 6.
     case fullNodes([NodeID: String])
+    /// The `PurgeOrders.hash` of the sender if it has finished every purge, or 0; since format 7.
+    case purged(UInt64)
 
     /// Whether a frame is one of these messages.
     public static func isNotice(_ frame: Span<UInt8>) -> Bool {
-        frame.count >= 2 && frame[0] == Message.version && (88...93).contains(frame[1])
+        frame.count >= 2 && frame[0] == Message.version && (88...94).contains(frame[1])
     }
 
     /// The whole frame.
@@ -107,6 +109,9 @@ public enum PeerNotice: Equatable, Sendable {
                 out.append(bigEndian: node.raw)
                 out.append(field: Array(address.utf8))
             }
+        case .purged(let hash):
+            out.append(94)
+            out.append(bigEndian: hash)
         }
         return out
     }
@@ -153,6 +158,11 @@ public enum PeerNotice: Equatable, Sendable {
                 addresses[node] = try cursor.domain(bytes)
             }
             self = .fullNodes(addresses)
+            return
+        }
+        if bytes[1] == 94 {
+            self = .purged(try cursor.u64(bytes))
+            guard cursor.offset == bytes.count else { throw .malformed }
             return
         }
         let name: String = try cursor.name(bytes)

@@ -131,10 +131,11 @@ extension Changed {
 struct TenantVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tenant",
-        abstract: "Add, list, configure, export, delete or restore tenants.",
+        abstract: "Add, list, configure, export, delete, restore or purge tenants.",
         subcommands: [
             Add.self, List.self, Domains.self, Remove.self, Restore.self, DomainRulesVerb.self,
             SoftBouncesVerb.self, ForwardersVerb.self, TenantExportVerb.self,
+            TenantPurgeVerb.self,
         ]
     )
 

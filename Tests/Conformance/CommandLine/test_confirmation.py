@@ -88,6 +88,17 @@ def test_who_is_asked(one, flags, typed, streams, deletes):
     eventually(lambda: (name not in topics(one)) == deletes, "the result")
 
 
+def test_a_purge_needs_the_name(one):
+    """The question shows what will be deleted."""
+    for verb in ("add", "rm"):
+        quell("tenant", verb, "left", "--cluster", one.file).check_returncode()
+    code, shown = at_terminal(one, "tenant purge left --now", b"yes\n")
+    assert code == 1 and "suppression records (0 active)" in shown, shown
+    assert "left" in quell("tenant", "list", "--cluster", one.file).stdout
+    assert at_terminal(one, "tenant purge left --now", b"left\n")[0] in (0, 2)
+    assert "left" not in quell("tenant", "list", "--cluster", one.file).stdout
+
+
 def test_a_permanent_deletion_says_so(fresh):
     """Before the upgrade is finalized, nothing can be restored."""
     cluster = fresh(release=4)
