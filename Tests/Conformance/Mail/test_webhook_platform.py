@@ -1,5 +1,6 @@
 """One webhook URL serves every tenant, but only with the granted version and credential."""
 
+import base64
 import itertools
 import json
 import re
@@ -118,8 +119,12 @@ def test_each_event_reaches_its_own_tenant(platform: Platform) -> None:
     assert platform.stored(who) == {
         first: ["*/* complaint"], second: ["news/offers unsubscribe"],
         third: ["news/* unsubscribe"]}
-    entry, = platform.api(first).ok("GET", f"/v1/history?address={who}")["history"]
-    assert (entry["reason"], entry["source"], entry["tag"]) == ("complaint", "function", "sale")
+
+    def history() -> list[tuple[str, str, str]]:
+        entries = platform.api(first).ok("GET", f"/v1/history?address={who}")["history"]
+        return [(entry["reason"], entry["source"], entry["tag"]) for entry in entries]
+    # A node stores the name of a new tag after it has answered.
+    eventually(lambda: history() == [("complaint", "function", "sale")], "the history")
 
     def counts() -> dict[str, tuple[int, int]]:
         rows = admin(platform.cluster, platform.cluster.node, path="/v1/tenants/counts").json()
@@ -143,7 +148,9 @@ def test_only_a_tag_of_ses_names_the_tenant(platform: Platform) -> None:
     customer, who = platform.add(), address()
     problem(platform.post([event(None, who)]), 503)
     problem(platform.post([event(customer, who)], url="/f/webhook"), 503)
-    assert platform.post([event(customer, who)], url="/f/webhook?tenant_tag=tenant").status == 400
+    for senders_tag in ("tenant", "ses:feedback-id-a", "ses:feedback-id-b"):
+        url = f"/f/webhook?tenant_tag={senders_tag}"
+        assert platform.post([event(customer, who)], url=url).status == 400
     assert platform.stored(who) == {}
     other_tag = "/f/webhook?tenant_tag=ses%3Aconfiguration-set"
     assert platform.post([event(customer, who)], url=other_tag).status == 200
@@ -160,6 +167,42 @@ def test_a_customers_key_reaches_only_that_customer(platform: Platform) -> None:
         assert platform.stored(who) == {tenant: ["*/* complaint"]}
         unknown = problem(platform.post([event("absent", who)], key), 503)
         assert unknown["detail"] == refused["detail"]
+
+
+def test_the_platforms_other_keys_must_name_a_tenant(platform: Platform) -> None:
+    """A provider may still send the key that had the grant before. Customers need no name."""
+    customer, who = platform.add(), address()
+    events = [event(customer, who)]
+    problem(platform.post(events, platform.keys["platform"], "/f/webhook"), 503)
+    assert platform.stored(who) == {}
+    assert platform.post(events, platform.keys[customer], "/f/webhook").status == 200
+    assert platform.stored(who) == {customer: ["*/* complaint"]}
+
+
+def test_sns_is_asked_for_the_granted_key(platform: Platform, tmp_path: Path) -> None:
+    """SNS sends the URL's password only after a 401, whether or not its certificate is stored."""
+    customer, who, sns = platform.add(), address(), signing.SNS(tmp_path)
+    owner = platform.add()
+    key = platform.set("keys", tenant=owner, name="ses", scopes=["webhook"])["key"]
+    platform.set("functions/grants", name="webhook", tenant=owner, key="ses")
+    body, headers = sns(json.dumps(event(customer, who)).encode())
+    node, url = platform.cluster.node.http, f"{URL}&tenant={owner}"
+    for name, value in (("SNS_TOPIC", sns.topic), ("SNS_CERTIFICATE", sns.certificate)):
+        platform.set("secrets", tenant=owner, name=name, value=value)
+        first = call(node, "POST", url, body, headers)
+        assert first.status == 401 and "Basic" in first.header("WWW-Authenticate"), first
+    basic = {"Authorization": "Basic " + base64.b64encode(f"quell:{key}".encode()).decode()}
+    assert call(node, "POST", url, body, headers | basic).status == 200
+    assert platform.stored(who) == {customer: ["*/* complaint"]}
+
+
+def test_a_signature_that_omits_the_event_gets_no_grant(platform: Platform) -> None:
+    """Mailgun signs only a time and a token."""
+    owner = platform.add()
+    platform.set("secrets", tenant=owner, name="MAILGUN_SIGNING_KEY", value="a signing key")
+    body = {"name": "webhook", "tenant": owner, "secret": "MAILGUN_SIGNING_KEY"}
+    refused = problem(admin(platform.cluster, platform.cluster.node, "POST", GRANTS, body), 409)
+    assert "--key-name" in refused["detail"]
 
 
 def test_a_customers_secret_reaches_only_that_customer(platform: Platform, tmp_path: Path) -> None:
@@ -241,37 +284,75 @@ def test_only_a_purged_tenants_events_are_dropped(platform: Platform) -> None:
                "the dropped event is counted")
 
 
+def script(parent: Path, name: str, statement: str) -> Path:
+    """A function that runs a statement for each `event` of the request."""
+    folder = project(parent, name, f"""
+        export default {{
+          async fetch(request, _env, ctx) {{
+            for (const event of await request.json()) {statement};
+            return new Response("ok");
+          }},
+        }};""", "capabilities: {stage: [suppress]}\nlimits: {staged_effects: 10}\n"
+        f"routes: [{{path: /f/{name}/*, methods: [POST]}}]", entry="src/index.js")
+    (folder / "fixtures" / "smoke.http").write_text("POST x\n\n[]")
+    return folder
+
+
+@needs_engine
+def test_suppress_ignores_an_events_own_tenant(platform: Platform, tmp_path: Path) -> None:
+    """A script of release 0.5.0 may pass on all members of an event."""
+    deploy(platform.cluster,
+           script(tmp_path, "spread", 'ctx.suppress({ ...event, reason: "complaint" })'))
+    customer, who = platform.add(), address()
+    events = [{"tenant": "demo", "address": who}]
+    assert platform.post(events, platform.keys[customer], "/f/spread").status == 200
+    assert platform.stored(who) == {customer: ["*/* complaint"]}
+
+
 @needs_engine
 def test_a_script_names_tenants(platform: Platform, tmp_path: Path) -> None:
-    """`fn test` compares the tenant, each function has its own grant, and no key gains erasure."""
-    folder = project(tmp_path, "events", """
-        export default {
-          async fetch(request, _env, ctx) {
-            for (const one of await request.json()) ctx.suppress(one);
-            return new Response("ok");
-          },
-        };""", "capabilities: {stage: [suppress]}\nlimits: {staged_effects: 10}\n"
-        "routes: [{path: /f/events/*, methods: [POST]}]", entry="src/index.js")
-    first, second, who = platform.add(), platform.add(), address()
-    events = [{"tenant": first, "address": who, "reason": "complaint", "unlessKnown": True},
-              {"tenant": second, "address": who, "reason": "erasure"}]
-    for name in ("smoke", "named"):
-        (folder / "fixtures" / f"{name}.http").write_text(f"POST x\n\n{json.dumps(events[:1])}")
-    for tenant, code in ((second, 1), (first, 0)):
+    """`fn test` compares the tenant, each function has its own grant, and a name is a string."""
+    folder = script(tmp_path, "events", "ctx.suppressFor(event.account, event.what)")
+    customer, who, other = platform.add(), address(), address()
+    events = [{"account": customer,
+               "what": {"address": who, "reason": "complaint", "unlessKnown": True}}]
+    (folder / "fixtures" / "named.http").write_text(f"POST x\n\n{json.dumps(events)}")
+    (folder / "src" / "index.test.js").write_text("""
+        import { assert, context, test } from "quell:test";
+        test("records the tenant", () => {
+          const ctx = context();
+          ctx.suppressFor("acme", { address: "ada@example.com", reason: "complaint" });
+          assert.equal(ctx.suppressions[0].tenant, "acme");
+        });""")
+    for tenant, code in (("demo", 1), (customer, 0)):
         (folder / "fixtures" / "named.txt").write_text(
             f"200 text/plain; charset=utf-8\nSuppress: complaint * {who} for {tenant}\n\nok")
         assert ("other effects" in run("test", folder, code=code)) == bool(code)
     deploy(platform.cluster, folder)
-    problem(platform.post(events[:1], url="/f/events"), 503)
-    assert platform.stored(who) == {}
+    unnamed = [{"what": {"address": other, "reason": "complaint"}} | account
+               for account in ({}, {"account": None}, {"account": 7})]
+    problem(platform.post(events + unnamed, url="/f/events"), 503)
+    assert platform.stored(who) == platform.stored(other) == {}
     platform.grant("events")
-    problem(platform.post(events, url="/f/events"), 403)
-    assert platform.stored(who) == {first: ["*/* complaint"], second: ["*/* unsubscribe"]}
+    problem(platform.post(unnamed + events, url="/f/events"), 503)
+    assert (platform.stored(who), platform.stored(other)) == ({customer: ["*/* complaint"]}, {})
+
+
+@needs_engine
+def test_a_grant_covers_no_erasure(platform: Platform, tmp_path: Path) -> None:
+    """Not even with a key that may erase in its own tenant."""
+    deploy(platform.cluster, script(tmp_path, "erase", "ctx.suppressFor(event.tenant, event)"))
+    platform.set("functions/grants", name="erase", tenant="platform", key="own")
+    customer, who = platform.add(), address()
+    events = [{"tenant": customer, "address": who, "reason": "erasure"}]
+    problem(platform.post(events, platform.keys["platform"], "/f/erase"), 403)
+    assert platform.stored(who) == {customer: ["*/* unsubscribe"]}
+    platform.run("fn", "grant", "rm", "erase")
 
 
 @pytest.mark.parametrize("status, wrong", [
     (404, {"name": "absent"}), (404, {"tenant": "absent"}), (404, {"digest": "0" * 12}),
-    (409, {"key": "absent"}), (409, {"key": None, "secret": "MAILGUN_SIGNING_KEY"}),
+    (409, {"key": "absent"}), (409, {"key": None, "secret": "POSTAL_PUBLIC_KEY"}),
     (409, {"key": None, "secret": "SNS_CERTIFICATE"}), (400, {"key": None}),
     (400, {"secret": "SNS_TOPIC"})])
 def test_a_grant_that_cannot_work_is_refused(platform: Platform, status: int, wrong: dict) -> None:
