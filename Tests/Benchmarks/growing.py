@@ -29,23 +29,30 @@ Figures = dict[str, float]
 
 
 @contextlib.contextmanager
-def probed(*nodes: Node) -> Iterator[list[float]]:
-    """The response times of /livez on the main loop and the one worker thread of each node."""
+def probed(*nodes: Node, in_cpu_time: bool = False) -> Iterator[list[float]]:
+    """The response times of /livez on the main loop and the one worker thread of each node.
+
+    `in_cpu_time` counts only that thread's CPU time, which a busy machine raises far less.
+    """
     seconds: list[float] = []
     is_over = threading.Event()
 
-    def probe(listener: str) -> None:
+    def probe(node: Node, listener: str) -> None:
+        def now() -> float:
+            if not in_cpu_time:
+                return time.monotonic()
+            return loop_seconds(node) if listener == node.admin else worker_seconds(node)
         host, port = cluster.split(listener)
         with contextlib.closing(cluster.Dialed(host, port, timeout=PATIENCE_SECONDS)) as link:
             while not is_over.wait(PROBE_SECONDS):
-                begun = time.monotonic()
+                begun = now()
                 try:
                     cluster.exchange(link, "GET", "/livez")
                 except (OSError, http.client.HTTPException):
                     link.close()  # The node does not listen yet.
-                seconds.append(time.monotonic() - begun)
+                seconds.append(now() - begun)
 
-    threads = [threading.Thread(target=probe, args=(listener,), daemon=True)
+    threads = [threading.Thread(target=probe, args=(node, listener), daemon=True)
                for node in nodes for listener in (node.admin, node.http)]
     for thread in threads:
         thread.start()
@@ -60,6 +67,13 @@ def probed(*nodes: Node) -> Iterator[list[float]]:
 def loop_seconds(node: Node) -> float:
     """CPU time of the main loop, which is the process's first thread."""
     return int(Path(f"/proc/{node.pid}/schedstat").read_text(encoding="ascii").split()[0]) / 1e9
+
+
+def worker_seconds(node: Node) -> float:
+    """CPU time of the first worker thread."""
+    task = next(task for task in Path(f"/proc/{node.pid}/task").iterdir()
+                if (task / "comm").read_text(encoding="ascii") == "serving-0\n")
+    return int((task / "schedstat").read_text(encoding="ascii").split()[0]) / 1e9
 
 
 def join(donor: Node, name: str = "n2") -> tuple[Node, Figures]:
