@@ -79,6 +79,8 @@ extension Limits {
     static let scrubCloseMillis: UInt64 = 600_000
     /// Bytes of a segment that a scrub clears with one write: 16 flushes a segment.
     static let scrubStepBytes = 1 << 20
+    /// Bytes of rows that a scrub copies in one transaction, whose pages stay in memory.
+    static let scrubCommitBytes: Int = 64 << 20
     /// Idempotency keys forgotten in one checkpoint: twice what it can add.
     public static let forgetRequestsCount = 2 * checkpointChangesCount
 

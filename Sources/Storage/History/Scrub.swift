@@ -52,7 +52,7 @@ extension Store {
 }
 
 extension Environment {
-    /// Puts a copy of what is live in the place of the file; see mdb_env_copyfd2, lmdb.h.
+    /// Puts a copy of what is live in the place of the file.
     fileprivate func replace(_ path: String) throws(StorageError) {
         let beside = path + ".part"
         var about = stat()
@@ -62,11 +62,9 @@ extension Environment {
         guard descriptor >= 0 else { throw systemError("open", path: beside) }
         defer { close(descriptor) }
         do throws(StorageError) {
-            // LMDB makes this walk itself, without a prefetcher.
+            // This walk has no prefetcher.
             try Snapshot(self).enableReadAhead()
-            let mapping = self.mapping
-            let code = unsafe mdb_env_copyfd2(mapping.raw, descriptor, UInt32(MDB_CP_COMPACT))
-            try check(code, "mdb_env_copyfd2")
+            try copyRows(to: beside, mapBytes: 2 * Int(about.st_size) + Limits.scrubCommitBytes)
             // Root may scrub for a node that runs as somebody else.
             guard fchown(descriptor, about.st_uid, about.st_gid) == 0 else {
                 throw systemError("fchown", path: beside)

@@ -78,6 +78,26 @@ internal import Synchronization
         unsafe record.asValues { unsafe mdb_put(raw, table.dbi, &$0, &$1, flags) }
     }
 
+    /// Appends the next rows of another file's cursor unchanged; false once it is at its end.
+    func append(rowsOf cursor: OpaquePointer, to table: Table) throws(StorageError) -> Bool {
+        var key = unsafe MDB_val()
+        var value = unsafe MDB_val()
+        var copiedBytes: Int = 0
+        while copiedBytes < Limits.scrubCommitBytes {
+            let code: Int32 = unsafe mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
+            if code == MDB_NOTFOUND { return false }
+            try check(code, "mdb_cursor_get")
+            copiedBytes += unsafe key.mv_size + value.mv_size
+            var result: Int32 = unsafe mdb_put(raw, table.dbi, &key, &value, UInt32(MDB_APPEND))
+            // A corrupt key can be out of order.
+            if result == MDB_KEYEXIST {
+                result = unsafe mdb_put(raw, table.dbi, &key, &value, UInt32(MDB_NOOVERWRITE))
+            }
+            try check(result, "mdb_put")
+        }
+        return true
+    }
+
     /// Removes a key; false when it was not there.
     @discardableResult
     func delete(_ key: [UInt8], in table: Table) throws(StorageError) -> Bool {
@@ -240,8 +260,10 @@ func lookUp(
     }
 
     /// Deletes where the cursor stands; `next` then gives the one after.
-    func delete() throws(StorageError) {
-        assert(table.sum == nil, "this would not update the sum")
+    ///
+    /// - Parameter isSummed: the caller updates the table's sum, if it has one.
+    func delete(isSummed: Bool = false) throws(StorageError) {
+        assert(table.sum == nil || isSummed, "this would not update the sum")
         try check(unsafe mdb_cursor_del(raw, 0), "mdb_cursor_del")
     }
 
