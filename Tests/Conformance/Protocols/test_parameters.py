@@ -65,8 +65,8 @@ def test_no_route_carries_out_a_dry_run(site: Site, listener: str, fewest: int) 
     for method, path, operation in writing:
         answers = [site.send(listener, method, path + "?dry_run=true", {})]
         types = list(operation.get("requestBody", {}).get("content", ["application/json"]))
-        # Repair has a dry run, and the body of an import or an upload is a file.
-        if types == ["application/json"] and path != "/v1/repair":
+        # Repair and purge have a dry run, and the body of an import or an upload is a file.
+        if types == ["application/json"] and path not in ("/v1/repair", "/v1/tenants/purge"):
             answers.append(site.send(listener, method, path, {"dry_run": True}))
         for answer in answers:
             assert "`dry_run`" in problem(answer, 400)["detail"], (method, path)
