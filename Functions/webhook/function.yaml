@@ -44,6 +44,7 @@ callers:                   # besides `Authorization: Bearer KEY`
     secret: MANDRILL_WEBHOOK_KEY
 failure:
   policy: closed           # the provider retries a request that fails
+# Not fixtures/platform.http: it names a tenant, so nodes before 0.6.0 would fail the version.
 smoke:
   - request: fixtures/events.http
     expect: fixtures/events.txt

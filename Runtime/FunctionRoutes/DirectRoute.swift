@@ -132,8 +132,10 @@ package final class FunctionService {
             }
         }
         batch.failure = failure
-        if asker?.mayErase == false || isPlatform && asker?.credential?.kind == .secret {
-            batch.refuseErasures()
+        if isPlatform {
+            batch.refuseErasures(needing: "the tenant's own API key, because no grant covers it")
+        } else if asker?.mayErase == false {
+            batch.refuseErasures(needing: "an API key of scope `suppress`")
         }
         if mayStage, let tenant = asker?.tenant {
             return stage(batch, of: name, tenant, call, rule, exchange, into: &answer)

@@ -4,7 +4,8 @@
 //     the grant's credential   a tenant              stored for it, also if it is deleted
 //                              a purged tenant       dropped, counted and logged
 //                              anything else         503
-//     any other credential     nothing, or its own   stored for the credential's tenant
+//     any other credential     its own tenant        stored for it
+//                              nothing               the same; 503 if that tenant owns the grant
 //                              anything else         503
 //
 // With the grant's credential, every effect of another version than the granted one gets 503. The
@@ -27,12 +28,17 @@ struct TenantEffect {
 }
 
 extension FunctionService {
+    /// The function's grant, whatever its credential is.
+    func grant(of name: [UInt8]) -> FunctionGrant? {
+        let grants: [String: FunctionGrant] = worker.catalog.functionGrants
+        return grants.isEmpty ? nil : grants[String(decoding: name, as: UTF8.self)]
+    }
+
     /// The function's grant, if the caller has presented its credential.
     func grant(of name: [UInt8], for caller: FunctionCaller?) -> FunctionGrant? {
-        let grants: [String: FunctionGrant] = worker.catalog.functionGrants
-        guard !grants.isEmpty, let grant = grants[String(decoding: name, as: UTF8.self)],
-            grant.credential == caller?.credential
-        else { return nil }
+        guard let grant = grant(of: name), grant.credential == caller?.credential else {
+            return nil
+        }
         return grant
     }
 
@@ -52,7 +58,8 @@ extension FunctionService {
         for effect in reply.effects {
             let found: KnownTenant? =
                 grant == nil
-                ? ownTenant(for: effect, caller, &batch) : namedTenant(of: effect, name, &batch)
+                ? ownTenant(for: effect, name, caller, &batch)
+                : namedTenant(of: effect, name, &batch)
             guard let found, isPermitted(effect, by: reply, of: name, found) else { continue }
             batch.effects.append(TenantEffect(effect: effect, tenant: found))
         }
@@ -61,9 +68,18 @@ extension FunctionService {
     /// The refusal does not tell a customer whether the other tenant exists.
     private func ownTenant(
         for effect: AddressEffect,
+        _ name: [UInt8],
         _ caller: FunctionCaller,
         _ batch: inout StagedBatch
     ) -> KnownTenant? {
+        // The event may be a customer's, sent with a credential that had the grant before.
+        if effect.tenant == nil, grant(of: name)?.credential.tenant == caller.tenant.id {
+            batch.leaveUnassigned(
+                "An event names no tenant, and this tenant's grant is for another credential; see "
+                    + "`quell fn grant list`. The other events were stored."
+            )
+            return nil
+        }
         if effect.tenant == nil || effect.tenant == caller.tenant.name { return caller.tenant }
         batch.leaveUnassigned(
             "An event is not for the caller's tenant, and this credential has no grant; see "

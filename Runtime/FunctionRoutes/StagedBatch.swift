@@ -45,7 +45,7 @@ struct StagedBatch {
     }
 
     /// Stores each erasure as an opt-out of all marketing mail, and tells the caller.
-    mutating func refuseErasures() {
+    mutating func refuseErasures(needing credential: String) {
         guard effects.contains(where: { $0.effect.reason == .erasure }) else { return }
         for (at, effect) in effects.map(\.effect).enumerated() where effect.reason == .erasure {
             effects[at].effect = AddressEffect(
@@ -58,8 +58,8 @@ struct StagedBatch {
         }
         let refusal = Refused(
             .forbidden,
-            "An erasure needs an API key of scope `suppress`. It was stored as an opt-out of all "
-                + "marketing mail, and the other events as usual."
+            "An erasure needs \(credential). It was stored as an opt-out of all marketing mail, "
+                + "and the other events as usual."
         )
         failure = failure ?? refusal
     }

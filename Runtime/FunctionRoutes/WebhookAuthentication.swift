@@ -142,6 +142,10 @@ extension FunctionService {
                 )
             }
         }
+        if proofs.contains(.basic), trials.contains(where: { precedesGrantedKey($0, name) }) {
+            functions.note(name, "asked Amazon SNS for the granted key, which its URL must contain")
+            throw .noProof(proofs)
+        }
         for trial in trials {
             guard let tenant = trial.tenants.first(where: trial.fits) else { continue }
             let secret: String = trial.signature.secret
@@ -158,6 +162,17 @@ extension FunctionService {
             )
         }
         throw refusal(name, call, after: trials, unset: unset)
+    }
+
+    /// Whether Amazon SNS has signed for a tenant whose grant names an API key.
+    ///
+    /// SNS sends that key only after a 401, so the signature must not authenticate the request.
+    private func precedesGrantedKey(_ trial: SignatureTrial, _ name: [UInt8]) -> Bool {
+        guard trial.proof.isAmazons, let granted = grant(of: name)?.credential,
+            granted.kind == .key,
+            let owner = trial.tenants.first(where: { $0.id == granted.tenant })
+        else { return false }
+        return trial.fits(owner) || trial.missingCertificate(owner) != nil
     }
 
     /// Another tenant that the request may be for.

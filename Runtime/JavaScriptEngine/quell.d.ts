@@ -54,8 +54,6 @@ declare module "quell" {
     tag?: string;
     /** The event does not name this scope, so it must stop no transactional mail. */
     inferred?: boolean;
-    /** The recipient's tenant. Any other than the caller's needs `quell fn grant add`. */
-    tenant?: string;
   }
 
   export interface Context extends CheckContext {
@@ -68,6 +66,8 @@ declare module "quell" {
      * unsubscribe or complaint that stops no transactional mail.
      */
     suppress(suppression: Suppression): void;
+    /** The same for a named tenant. Any other than the caller's needs `quell fn grant add`. */
+    suppressFor(tenant: string, suppression: Suppression): void;
     /** Set this to store the suppressions whatever the status is. */
     keepSuppressions: boolean;
     /** Events that needed no action, and events that were not understood, for metrics. */

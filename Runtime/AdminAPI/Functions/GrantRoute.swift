@@ -129,6 +129,14 @@ extension AdminService {
             guard callers.contains(where: { $0.secret == secret }) else {
                 throw Refused(.conflict, "No entry of the function's `callers` has this `secret`.")
             }
+            guard callers.allSatisfy({ $0.secret != secret || $0.signsEvents }) else {
+                throw Refused(
+                    .conflict,
+                    "The signature that \(secret) verifies does not cover the event, so it cannot "
+                        + "vouch for the event's tenant. Put an API key in the webhook URL, and "
+                        + "grant with `--key-name`."
+                )
+            }
             return FunctionGrant.Credential(tenant: owner, kind: .secret, name: secret)
         default: throw Refused(.badRequest, "Name either `key` or `secret`.")
         }
@@ -159,6 +167,16 @@ extension AdminService {
         let id: TenantID = grant.credential.tenant
         return catalog.tenant(id).map { String(decoding: $0.name, as: UTF8.self) }
             ?? hexText(id.raw)
+    }
+}
+
+extension CallerProof {
+    /// Whether a changed event invalidates the signature; Mailgun signs only a time and a token.
+    fileprivate var signsEvents: Bool {
+        switch self {
+        case .sendgrid, .sns, .hmac, .svix, .postal, .mandrill: true
+        case .mailgun, .basic, .header, .function: false
+        }
     }
 }
 

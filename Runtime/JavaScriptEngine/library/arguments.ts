@@ -6,8 +6,7 @@
 import { encode } from "./natives";
 
 export const TAG_BYTES = 64;
-const KNOWN = [
-  "address", "reason", "stream", "topic", "at", "unlessKnown", "tag", "inferred", "tenant"];
+const KNOWN = ["address", "reason", "stream", "topic", "at", "unlessKnown", "tag", "inferred"];
 const WARNINGS_COUNT = 8;
 
 export class ArgumentWarnings {
@@ -20,10 +19,12 @@ export class ArgumentWarnings {
         this._lines.add(`the node ignores \`${name.slice(0, 40)}\` in ctx.suppress`);
       } else if (name === "tag" && !this._fits(value)) {
         this._lines.add(`the node ignores a tag that is not a string of up to ${TAG_BYTES} bytes`);
-      } else if (name === "tenant" && typeof value !== "string") {
-        this._lines.add("the node ignores a tenant that is not a string");
       }
     }
+  }
+
+  inspectTenant(tenant: unknown): void {
+    if (typeof tenant !== "string") this.add("the node refuses a tenant that is not a string");
   }
 
   add(line: string): void { this._lines.add(line); }

@@ -13,7 +13,7 @@ export interface FetchHandler {
 }
 interface Suppression {
   address: string; reason: string; stream?: string; topic?: string; at?: Date | number;
-  unlessKnown?: boolean; tag?: string; inferred?: boolean; tenant?: string;
+  unlessKnown?: boolean; tag?: string; inferred?: boolean;
 }
 
 const METHODS = ["", "GET", "HEAD", "POST", "OPTIONS", "OTHER"];
@@ -43,9 +43,9 @@ function millis(time: Date | number): number {
   throw new RangeError("at must be a Date or Unix milliseconds");
 }
 
-/** A tenant's name behind its length. A name that is too long must not fail the other events. */
-function tenantField(name: string): ArrayLike<number> {
-  const bytes = encode(name);
+/** A tenant's name behind its length. A bad name fails only its own event, at the node. */
+function tenantField(name: unknown): ArrayLike<number> {
+  const bytes = encode(typeof name === "string" ? name : "");
   return bytes.length > NAME_BYTES ? tenantField("?") : joined([[bytes.length], bytes]);
 }
 
@@ -177,7 +177,15 @@ class Context {
     return this._link;
   }
 
-  suppress(wanted: Suppression): void {
+  suppress(wanted: Suppression): void { this._stage(wanted, []); }
+
+  /** A method of its own, because earlier nodes would ignore a new member of the suppression. */
+  suppressFor(tenant: string, wanted: Suppression): void {
+    this._warnings?.inspectTenant(tenant);
+    this._stage(wanted, tenantField(tenant));
+  }
+
+  private _stage(wanted: Suppression, tenant: ArrayLike<number>): void {
     if (this._link) throw new TypeError("a recipient page must use ctx.link.suppress");
     if (typeof wanted.address !== "string") throw new TypeError("the address must be a string");
     if (wanted.topic && !wanted.stream) throw new TypeError("a topic needs its stream");
@@ -185,7 +193,6 @@ class Context {
     const [stream, topic, address] =
       [wanted.stream ?? "", wanted.topic ?? "", wanted.address].map(encode);
     const time = number(wanted.at === undefined || wanted.at === null ? 0 : millis(wanted.at), 8);
-    const tenant = typeof wanted.tenant === "string" ? tenantField(wanted.tenant) : [];
     const flags = (wanted.unlessKnown ? 1 : 0) | (tenant.length > 0 ? 2 : 0);
     this._suppressions.push(joined([
       [reasonCode(wanted.reason)], number(stream.length, 1), number(topic.length, 1),

@@ -117,6 +117,11 @@ export function context(given: Entries = {}): Entries {
       warnings.inspect(suppression);
       suppressions.push(suppression);
     },
+    suppressFor(tenant: unknown, suppression: Entries): void {
+      warnings.inspectTenant(tenant);
+      warnings.inspect(suppression);
+      suppressions.push({ ...suppression, tenant });
+    },
     ...given,
     link: {
       outcome: "page", tenant: "demo", stream: "marketing", topic: "news", topics: [],
