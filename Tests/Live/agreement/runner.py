@@ -24,6 +24,8 @@ STEPS = 40
 SKIP_DAYS_BEFORE_STEP = 29
 ALL_READERS_AFTER_STEPS = {SKIP_DAYS_BEFORE_STEP - 1, STEPS - 1}
 FAULTS = 3
+AFTER_A_PURGE = ["every_voter", "history", "feed", "export", "counts"]
+"""The readers of the other tenants; together they use every table that a purge changes."""
 SCOPE_WEIGHTS = {
     ("m", "news"): 4, ("m", "*"): 4, ("*", "*"): 2, ("m", "offers"): 1, ("m", "old"): 1,
     ("p", "deals"): 1, ("tx", "receipts"): 1}
@@ -159,6 +161,19 @@ class Sequence:
         for name, read in copies.comparisons(self.tenant):
             self.compare(name, read, DEADLINE)
 
+    def purge(self):
+        """Ends the sequence. Postfix has no API key that would stop working, so it is asked too."""
+        tenant = self.tenant
+        self.log.append("the tenant is purged")
+        tenant.stop()
+        tenant.delete("tenants", "n1")
+        tenant.admin("tenants/purge", "n2", now=True)
+        tenant.wait_for_purge()
+        tenant.wait_for_settings(is_deleted=True)
+        for node in VOTERS:
+            found, _ = READERS["postfix_policy"](tenant, node)
+            assert "allow" not in found.values(), found
+
 
 def play(cluster, seeds, wrong_readers=None):
     """Plays the sequences of these seeds in a new cluster, and returns them."""
@@ -196,4 +211,7 @@ def play(cluster, seeds, wrong_readers=None):
                 together(Sequence.repair, number)
         copies.start_copies(testbed, first_backup)
         together(Sequence.read_copies)
+        sequences[0].attempt(Sequence.purge)
+        for sequence in sequences[1:]:
+            sequence.attempt(Sequence.read, "n3", AFTER_A_PURGE)
     return sequences

@@ -113,6 +113,11 @@ class Tenant:
             eventually(lambda: [one.status for one in self.exchange(node, checks)] == expected,
                        f"the statuses {expected} for checks at {node}", every=0.05)
 
+    def wait_for_purge(self):
+        """Waits until every member has deleted the tenant."""
+        path = f"/v1/tenants/purge?tenant={self.name}"
+        eventually(lambda: self.admin_call("n1", "GET", path)["finished"], "the end of the purge")
+
     def set_essential(self, voter, is_on):
         """Changes that setting of the transactional stream, and waits until every page shows it."""
         self.admin("essential", voter, stream=TRANSACTIONAL, essential=is_on)
