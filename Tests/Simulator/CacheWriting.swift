@@ -122,6 +122,10 @@ extension World {
     func hand(_ shell: Shell, _ number: UInt64, _ write: HandedWrite, isAgain: Bool) {
         guard shell.holder != nil, case .suppress(let key, _, _, _)? = write.drafts.first
         else { return }
+        let isLate: Bool = shell.purges.orders.contains(key.person.tenant)
+        if isLate, swarm.purgeMistake == .lateWriteRefused {
+            return hold(shell, .wrote(number, .refused(.failed)))
+        }
         let fresh = shell.core?.request(write.id)
         let known = fresh ?? shell.disk.state.requests[write.id]
         let mark = shell.ownMark(key)
@@ -164,7 +168,7 @@ extension World {
             let dots = clicks.filter { $0.key >= id && $0.value.key == click.key }
                 .flatMap(\.value.dots)
             let isThere = shells.contains { shell in
-                dots.contains(where: (shell.disk.truth.marks[click.key] ?? Mark()).hasSeen)
+                dots.contains { shell.disk.accounts(for: $0, of: click.key) }
             }
             if !isThere { return "click \(id.low) was kept by a cache node, and nobody has it" }
         }

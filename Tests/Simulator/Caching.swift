@@ -412,7 +412,7 @@ extension World {
     /// Nobody is told what the holder does not show itself.
     private func checkTold(_ message: CacheMessage, by shell: Shell) {
         guard case .news(_, let items) = message else { return }
-        for item in items {
+        for item in items where !shell.disk.dropped.contains(item.key.person.tenant) {
             if let mark = item.mark, !shell.ownMark(item.key).contains(mark) {
                 ledger.fail("told: \(shell.name) tells what it does not show")
             }
@@ -450,7 +450,9 @@ extension World {
         outcome.checks.append(Self.firstCacheNumber + number)
         // Mostly people who are being opted out just now.
         let query = question(number, about: somebody(daysAgo: dice.one(of: [0, 0, 0, 1, 1, 2, 3])))
-        timeline.at(now, .cache(.check(cache.index, query, askedNanos: now)))
+        if cache.knows(query.person.tenant) {
+            timeline.at(now, .cache(.check(cache.index, query, askedNanos: now)))
+        }
         if swarm.scans, dice.thousandths(400) { sendBatch(number, to: cache) }
     }
 

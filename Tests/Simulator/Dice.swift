@@ -23,6 +23,7 @@ struct Dice {
         case write = 1, check, fault, node, wire, command, damage, repair, undo
         case cache, cacheCheck, cacheFault, holder, cacheWrite, holderFault
         case stop = 40
+        case purge
     }
 
     /// The next 64 bits.

@@ -25,6 +25,8 @@ struct Tables {
     var requests: [Recipient: Cluster.RememberedRequest] = [:]
     /// What the node remembers of itself.
     var notes: [OwnNote.Kind: OwnNote] = [:]
+    /// The orders among `registers`.
+    var purged: PurgeOrders = PurgeOrders()
 
     /// A merged state replaces no entry: of a list it would leave one mark.
     private mutating func lead(_ dot: Dot, to target: Target, by change: Change) {
@@ -41,6 +43,7 @@ struct Tables {
         }
         if case .list = change.body { index[change.dot] = .whole(change) }
         if case .opaque = change.body { index[change.dot] = .whole(change) }
+        if let tenant = change.purgedTenant { purged.insert(tenant) }
         if let register = change.register {
             if registers[register.name].map(register.wins(over:)) ?? true {
                 registers[register.name] = register
@@ -83,6 +86,10 @@ struct Disk {
     var written: Written?
     /// Records with a flipped bit that the node has not deleted yet.
     var corrupt: [MarkKey: CorruptRecord] = [:]
+    /// The purged tenants whose late writes the checkpoint drops.
+    var dropped: PurgeOrders = PurgeOrders()
+    /// See `PurgeMistake`.
+    var dropsOnlyOwnWrites: Bool = false
 
     /// An empty directory.
     init(node: NodeID, repairs: Bool = false) {
@@ -97,7 +104,7 @@ struct Disk {
     /// A commit of the log.
     mutating func commit(_ records: [(sequence: UInt64, change: Change)]) {
         for record in records {
-            keepUp(record.change)
+            keepUp(filtered(record.change))
             if case .own(let note) = record.change.body, note.kind == .doubt {
                 isRestored = !note.bytes.isEmpty
             }
@@ -112,7 +119,10 @@ struct Disk {
 
     /// A checkpoint of everything in the log.
     mutating func checkpoint() {
-        for record in log where record.sequence > watermark { state.merge(record.change) }
+        for record in log where record.sequence > watermark {
+            let change: Change = filtered(record.change)
+            state.merge(change)
+        }
         watermark = max(watermark, log.last?.sequence ?? 0)
         log.removeAll()
     }
@@ -120,13 +130,23 @@ struct Disk {
     /// One page from one snapshot, as a shell reads it.
     ///
     /// - Parameter isTrusted: nil in a world without cuts.
-    func page(_ request: PageRequest, isTrusted: Bool? = nil) -> PageRead {
-        let isDamaged = isTrusted == false
-        var assembly = PageAssembly(request, held: state.held, isDamaged: isDamaged)
+    func page(
+        _ request: PageRequest,
+        isTrusted: Bool?,
+        purged: PurgeOrders,
+        bugs: SeededBugs
+    ) -> PageRead {
+        var assembly = PageAssembly(
+            request,
+            held: state.held,
+            isDamaged: isTrusted == false,
+            purged: purged,
+            bugs: bugs
+        )
         while let dot = assembly.next {
             switch state.index[dot] {
             case .mark(let key):
-                if assembly.joins(key) { continue }
+                if assembly.takesOrder(of: key.person.tenant) || assembly.joins(key) { continue }
                 if state.marks[key] == nil, isTrusted == true, !self.isDamaged {
                     assembly.passLost()
                     continue
@@ -138,6 +158,7 @@ struct Disk {
                 assembly.take(.mark(key, mark))
             case .whole(let change): assembly.take(change)
             case .register(let name):
+                if assembly.takesOrder(of: purged.purgedOwner(ofSetting: name)) { continue }
                 guard let register = state.registers[name] else {
                     assembly.skipDamaged()
                     continue

@@ -29,7 +29,7 @@ extension World {
         healCaches()
         // Bounded rounds: each half second everyone compares with three others at least twice, and
         // a pull of a few writes takes a round trip and two commits a page.
-        let bound = healingRoundsBound
+        let bound = min(healingRoundsBound, swarm.healingRoundsLimit)
         healingBound = bound
         let generation = newestVoters.generation
         for round in 1...bound {
@@ -37,6 +37,7 @@ extension World {
             if ledger.violation != nil { return }
             if difference() == nil { return healed(after: round, since: generation) }
             replaceAsNamed(at: shells[round % shells.count])
+            repeatPurges(at: shells[round % shells.count])
             // A damaged node may have to wait for a joiner, who pulls everything first.
             if round == Self.mendingRounds + pullRounds { replaceUnmended() }
         }
@@ -189,6 +190,7 @@ extension World {
             if core.waitingCount > 0 { return "\(shell.name) owes answers" }
         }
         if let lack = cachesDifference() { return lack }
+        if let lack = purgesDifference() { return lack }
         if let lack = marksDifference() { return lack }
         if let lack = votersDifference() { return lack }
         return ledger.openCount == 0 ? nil : "\(ledger.openCount) callers wait"

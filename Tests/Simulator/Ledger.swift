@@ -184,8 +184,16 @@ struct Ledger {
         } ?? false
     }
 
+    /// Whether a disk has the order that purges a write's tenant.
+    func isPurged(_ dot: Dot, on disk: Disk) -> Bool {
+        guard !disk.truth.purged.isEmpty, let body = writes[dot] else { return false }
+        let change: Change = Change(dot: dot, time: HybridTime(raw: 0), body: body)
+        return disk.truth.purged.replacement(of: change) != nil
+    }
+
     /// Whether a disk shows what a write did.
     func shows(_ dot: Dot, _ disk: Disk) -> Bool {
+        if isPurged(dot, on: disk) { return true }
         switch writes[dot] {
         case .suppress(let key, _): return disk.truth.marks[key]?.hasSeen(dot) ?? false
         case .consent(let key, let covers, _):
@@ -303,14 +311,12 @@ struct Ledger {
     mutating func survives(on disks: [Disk]) {
         for optOut in optOuts where optOut.isAcknowledged {
             if mayLoseConsents, isNamed(optOut) { continue }
-            let isThere = disks.contains {
-                $0.truth.marks[optOut.key]?.hasSeen(optOut.dot) ?? false
-            }
+            let isThere = disks.contains { $0.accounts(for: optOut.dot, of: optOut.key) }
             if !isThere { fail("S1: \(optOut.dot) was acknowledged and is on no disk") }
         }
         for optOut in optOuts {
             guard let node = optOut.localAt, !(mayLoseConsents && isNamed(optOut)) else { continue }
-            if !(disks[node].truth.marks[optOut.key]?.hasSeen(optOut.dot) ?? false) {
+            if !disks[node].accounts(for: optOut.dot, of: optOut.key) {
                 fail("local: \(optOut.dot) was acknowledged by n\(node + 1) and is not on its disk")
             }
         }

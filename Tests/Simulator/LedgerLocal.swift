@@ -57,6 +57,8 @@ extension Ledger {
             guard disks.contains(where: { $0.truth.held.contains(dot) && shows(dot, $0) }) else {
                 continue
             }
+            // An order also stands for a write whose only record was lost before.
+            if isPurged(dot, on: disks[0]) { continue }
             found = true
             // A consent had removed it, and a damaged node dropped that consent.
             if mayLoseConsents, isNamed(optOut) { continue }

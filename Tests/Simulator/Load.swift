@@ -18,7 +18,7 @@ extension World {
     func key(_ n: Int) -> MarkKey {
         let prefix = (n & 2 == 0 ? 0 : UInt64.max << 52) | UInt64(n & 0xfff) << 40
         let person = Person(
-            tenant: TenantID(raw: 7),
+            tenant: tenant(n),
             recipient: Recipient(high: prefix | 1, low: UInt64(n))
         )
         let topic = Self.topics[n % Self.topics.count]
@@ -130,6 +130,8 @@ extension World {
         // The body says which person: the same id always names the same one.
         let person = self.key(Int(nextStamp) % swarm.keysCount)
         let stamp = RequestStamp(id: id, body: nextStamp)
+        // A purge drops a request's ID with its content.
+        if person.person.tenant != Self.keptTenant { ledger.excuse(stampName(shell, stamp)) }
         let fresh = shell.core?.request(id)
         let known = fresh ?? shell.disk.state.requests[id]
         var isUndone = false
@@ -168,8 +170,9 @@ extension World {
 
     private func register(_ shell: Shell) {
         registerGeneration += UInt64(dice.below(2))
+        let n: Int = dice.below(swarm.purges ? 6 : 2)
         let register = Register(
-            name: [114, UInt8(dice.below(2))],
+            name: swarm.purges ? Array("undo/\(hexText(tenant(n).raw))".utf8) : [114, UInt8(n)],
             generation: 1 + registerGeneration,
             final: false,
             value: [UInt8(dice.below(200))],

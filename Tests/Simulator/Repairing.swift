@@ -60,7 +60,8 @@ extension World {
             own: core.own,
             held: core.held,
             others: others(of: shell),
-            usesCuts: swarm.usesCuts
+            usesCuts: swarm.usesCuts,
+            ordersHash: shell.purges.comparisonHash
         )
         shell.desk?.machine.step(event, in: context, now: running, into: &effects)
         for effect in effects where shell.isUp { carryOut(effect, shell) }
@@ -89,6 +90,7 @@ extension World {
         case .list(let id, let partition):
             later(.listed(id, shell.disk.ids(ofPartition: partition)))
         case .merge(let id, let rows):
+            checkPurged(among: rows, shell)
             shell.desk?.merges.append((id, rows))
             mergeNext(shell)
         case .again: later(.turned)

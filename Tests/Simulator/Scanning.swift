@@ -18,6 +18,7 @@ extension World {
         {
             keys.append(told)
         }
+        keys.removeAll { !cache.knows($0.person.tenant) }
         // Nil is a malformed address.
         let queries: [Query?] = [nil] + keys.enumerated().map { question(number + $0, about: $1) }
         timeline.at(now, .cache(.scan(cache.index, queries, askedNanos: now)))

@@ -22,8 +22,12 @@ private func signed(_ setting: Setting, _ generation: Int, isForged: Bool = fals
     )
 }
 
+private let purgedTenant: TenantID = TenantID(raw: 6)
+private let order: Register = PurgeOrders.order(for: purgedTenant)
+
 private func apiKey(_ number: Int) -> Setting {
-    .key(TenantID(raw: 5), name: "k\(number)", hash: [UInt8(number)], scopes: .all)
+    let tenant: TenantID = number % 4 == 1 ? purgedTenant : TenantID(raw: 5)
+    return .key(tenant, name: "k\(number)", hash: [UInt8(number)], scopes: .all)
 }
 
 private struct SettingsHistory {
@@ -33,6 +37,16 @@ private struct SettingsHistory {
         var held: HeldSet = HeldSet()
         /// The settings of the writes in `held`.
         var written: [Register] = []
+        /// Repair has asked it to store a setting of a tenant that it knows to be purged.
+        var hasStoredPurged: Bool = false
+
+        func isPurged(_ name: [UInt8]) -> Bool {
+            settings.purged.purgedOwner(ofSetting: name) != nil
+        }
+
+        var hasPurgedSetting: Bool {
+            hasStoredPurged || settings.believed.keys.contains(where: isPurged)
+        }
 
         mutating func apply(_ register: Register) {
             settings.keep(register)
@@ -54,12 +68,13 @@ private struct SettingsHistory {
     }
 
     /// The first promise that the history breaks.
-    mutating func violation() throws -> String? {
+    mutating func violation(purges: Bool) throws -> String? {
         write(signed(.clusterSecret(sealed: [1]), 1), odds: 1_000)
         nodes[4].apply(signed(apiKey(255), 1, isForged: true))
         let namesCount: Int = dice.one(of: [3, 3, 50])
         for name in 0..<namesCount { write(signed(apiKey(name), 1), odds: 1_000) }
-        for _ in 0..<15 {
+        for round in 0..<15 {
+            if purges, round == 5 { write(order, odds: 400) }
             write(signed(apiKey(dice.below(namesCount)), writes.count), odds: 700)
             if dice.thousandths(300) { damage(1 + dice.below(3)) }
             let asker: Int = dice.below(4)
@@ -71,6 +86,7 @@ private struct SettingsHistory {
         for at in 1...3 {
             if let found = try compare(at, 0, isDry: false, lossOdds: 0) { return found }
             if nodes[at].repair.isDamaged { return "a node stays damaged beside a healthy one" }
+            if purges, nodes[at].settings.purged.isEmpty { return "a node lacks the order" }
         }
         return nil
     }
@@ -113,11 +129,15 @@ private struct SettingsHistory {
         if isDry, after != before { return "a dry run has changed settings" }
         if report.isEqual, after[asker] != after[peer] { return "unequal nodes are called equal" }
         if before[asker] == before[peer], report.differences > 0 { return "a false difference" }
-        if after[asker].values.contains(where: { $0.signature != signature }) {
+        if after[asker].values.contains(where: { $0.signature != signature && $0 != order }) {
             return "a forged setting is in effect"
         }
+        if nodes.contains(where: \.hasPurgedSetting) {
+            return "a purged tenant's setting has returned"
+        }
         let hasAll: Bool = nodes[asker].written.allSatisfy { written in
-            after[asker][written.name].map { !written.wins(over: $0) } ?? false
+            after[asker][written.name].map { !written.wins(over: $0) }
+                ?? nodes[asker].isPurged(written.name)
         }
         return hasAll || nodes[asker].repair.isDamaged ? nil : "a node trusts outdated settings"
     }
@@ -149,6 +169,9 @@ private struct SettingsHistory {
             case .store(let ticket, let registers, let counts):
                 let isFull: Bool = dice.thousandths(lossOdds)
                 for register in registers where !isFull { nodes[at].apply(register) }
+                if registers.contains(where: { nodes[at].isPurged($0.name) }) {
+                    nodes[at].hasStoredPurged = true
+                }
                 nodes[at].repair.stored(ticket: ticket, isFull ? nil : counts)
             case .mended, .again: break
             case .report(let report): return report
@@ -162,7 +185,8 @@ private struct SettingsHistory {
     private func firstViolation(_ bug: SettingsRepair.Bug?) throws -> String? {
         for seed in UInt64(0)..<100 {
             var history: SettingsHistory = SettingsHistory(seed: seed, bug: bug)
-            if let violation = try history.violation() { return "seed \(seed): \(violation)" }
+            guard let violation = try history.violation(purges: seed % 3 == 2) else { continue }
+            return "seed \(seed): \(violation)"
         }
         return nil
     }

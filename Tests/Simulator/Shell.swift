@@ -45,6 +45,8 @@ struct ServingLoop {
     var posts: [Post] = []
     var isTurnDue = false
     var stalledUntil: UInt64 = 0
+    /// The tenants that its catalog omits.
+    var purged: PurgeOrders = PurgeOrders()
     private var overlay: [Unsettled] = []
     fileprivate var lease = Lease.void
 
@@ -55,6 +57,7 @@ struct ServingLoop {
         for post in posts {
             switch post {
             case .show(let sequence, let change):
+                if let tenant = change.purgedTenant { purged.insert(tenant) }
                 // Shown early, it may overtake a lower number; it then goes with the higher.
                 let last = max(sequence, overlay.last?.sequence ?? 0)
                 let isOfList = if case .list = change.body { true } else { false }
@@ -157,6 +160,9 @@ final class Shell {
     var healingBytes = 0
     /// Repair and joining of this life, where this world has them.
     var desk: Desk?
+    var purges: PurgeProgress = PurgeProgress()
+    /// The purged tenants whose entries of the index this life has replaced.
+    var swept: PurgeOrders = PurgeOrders()
     /// What it does for cache nodes in this life, and the registers that it shows.
     var holder: Holder?
     var registers: [[UInt8]: Register] = [:]
@@ -243,6 +249,7 @@ final class Shell {
 
     /// The answer of a check, `now` read after its last byte.
     func decide(_ query: Query, loop: Int, now: Instant, boundNanos: UInt64) -> Decision {
+        if loops[loop].purged.contains(query.person.tenant) { return .unknown }
         var judgement = Judgement(query, nowSeconds: now.wallMillis / 1_000)
         let keys = World.topics.map {
             MarkKey(person: query.person, scope: $0, reason: .unsubscribe)

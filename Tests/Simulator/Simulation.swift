@@ -14,7 +14,13 @@ func simulate(
     _ trim: Trim = Trim(),
     heals: Bool = true
 ) -> Outcome {
-    let swarm = Swarm(seed: seed, trim, bug: bug)
+    var swarm = Swarm(seed: seed, trim, bug: bug)
+    swarm.drawPurges(seed)
+    return simulate(swarm, seed: seed, trim, heals: heals)
+}
+
+/// Runs a world with these options.
+func simulate(_ swarm: Swarm, seed: UInt64, _ trim: Trim = Trim(), heals: Bool = true) -> Outcome {
     let world = World(seed: seed, swarm, trim)
     world.run(until: swarm.runMillis * millisecond)
     let failedEarly = world.ledger.violation != nil

@@ -50,7 +50,7 @@ extension World {
             || swarm.corrupts && shells.contains { $0.core?.isDamaged == true }
         for (dot, why) in ledger.unshown(more, on: shell.disk) where !isLost(dot) {
             if mayLackConsents, ledger.lacksOnlyConsents(dot, shell.disk) { continue }
-            ledger.fail(why)
+            if !mayBeLostBeforePurge(dot) { ledger.fail(why) }
         }
     }
 

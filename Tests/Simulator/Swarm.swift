@@ -58,6 +58,13 @@ struct Swarm: CustomStringConvertible {
     var holderFaults: [Fault] = []
     /// Whether steps reach the lease clock, and timeouts omit pauses, as in the product.
     var hasRunningClocks: Bool = true
+    /// When each of `World.purgedTenants` is purged; empty in a world without purges.
+    var purgeMillis: [UInt64] = []
+    /// Records of a purged tenant that a node deletes in one tick.
+    var purgedRowsCount: Int = 1
+    var purgeMistake: PurgeMistake?
+    /// Half seconds after which healing fails, if that is sooner than its bound.
+    var healingRoundsLimit: Int = .max
     var bounds = Bounds()
     var bugs: [SeededBugs.Bug] = []
 
@@ -232,7 +239,7 @@ struct Swarm: CustomStringConvertible {
         cuts \(usesCuts), dry \(comparesOnly), corrupts \(corrupts), \
         late by \(lateMillis) ms, undo \(undoes), caches \(cachesCount), told \
         \(cacheBounds.interestNanos > 0), written at \(cacheWrites), \
-        stops \(stops.map { "\($0)" } ?? "none"), \
+        stops \(stops.map { "\($0)" } ?? "none"), purges at \(purgeMillis) ms, \
         a fault every \(faultMillis) ms of \
         \((faults + holderFaults).map(\.rawValue).joined(separator: " "))
         """
@@ -256,6 +263,7 @@ enum Rare: String, CaseIterable {
     case scanAllowed, scanDenied, scanLeftToLookup
     case damageFound, marksMended, trustedAgain, comparisonCut, joined, donorFailed
     case cleanUnderWrites, verdictUnknown, corruptWhileRunning, consentDropped, twoDamaged
+    case purgeFinished, purgeResumed, orderPulled
 }
 
 /// What one run showed.

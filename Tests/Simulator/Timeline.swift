@@ -61,6 +61,10 @@ enum Action {
     case undo(Int, MarkKey, Dot)
     /// Of cache nodes and their links.
     case cache(CacheAction)
+    /// An operator purges a tenant.
+    case order(TenantID)
+    /// A node's first loop reads the records for a check, long after it has read its mailbox.
+    case slowCheck(Int, life: Int, Query, askedNanos: UInt64)
 
     /// The node that must be running for this, and the life that it was meant for.
     var subject: (node: Int, life: Int?)? {
@@ -69,14 +73,14 @@ enum Action {
             .checkpoint(let node, let life), .page(let node, let life, _),
             .turn(let node, let life, _), .check(let node, let life, _, _, _),
             .freeze(let node, let life), .repair(let node, let life, _),
-            .verify(let node, let life):
+            .verify(let node, let life), .slowCheck(let node, let life, _, _):
             (node, life)
         case .deliver(let node, _, _, _), .linked(let node, _, _, _), .unlinked(let node, _, _):
             (node, nil)
         case .stop: nil
         case .cache(let action): action.subject
         case .connect, .mend, .resume, .start, .makeRoom, .write, .ask, .fault,
-            .command, .strike, .tend, .misfortune, .undo:
+            .command, .strike, .tend, .misfortune, .undo, .order:
             nil
         }
     }
@@ -112,6 +116,8 @@ enum Action {
         case .undo: 25
         case .cache: 26
         case .verify: 40
+        case .order: 42
+        case .slowCheck: 43
         }
     }
 }

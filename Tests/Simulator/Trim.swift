@@ -174,7 +174,7 @@ extension SeededBugs.Bug {
     ]
 
     /// Rules of cache nodes and of what holders do for them.
-    static let ofCaches: [Self] = ofEntries + ofScans
+    static let ofCaches: [Self] = ofEntries + ofScans + [.purgedTenantVouched]
 
     private static let ofEntries: [Self] = [
         .countedFromArrival, .stalenessLeftOut, .hedgeResetsTime, .clockOfTurnBefore,

@@ -128,6 +128,9 @@ final class World {
         if swarm.stops != nil { timeline.at(400 * millisecond, .stop(.choose(0))) }
         if swarm.commandMillis > 0 { timeline.at(150 * millisecond, .command) }
         if swarm.damageMillis > 0 { timeline.at(200 * millisecond, .misfortune) }
+        for (tenant, millis) in zip(Self.purgedTenants, swarm.purgeMillis) {
+            timeline.at(millis * millisecond, .order(tenant))
+        }
         openCaches()
     }
 
@@ -166,6 +169,7 @@ final class World {
             step(shells[index], .ticked)
             if isDrill { tickDowntime(of: shells[index]) } else { testify(at: shells[index]) }
             tickWitness(of: shells[index])
+            tickPurges(shells[index])
             tickRepair(shells[index])
             hold(shells[index], .ticked)
             timeline.at(now + 100 * millisecond, .tick(index, life: life))
@@ -174,7 +178,13 @@ final class World {
         case .checkpoint(let index, let life): checkpoint(shells[index], life)
         case .page(let index, _, let request):
             let isTrusted = swarm.usesCuts ? shells[index].core?.isDamaged == false : nil
-            step(shells[index], .page(shells[index].disk.page(request, isTrusted: isTrusted)))
+            let read: PageRead = shells[index].disk.page(
+                request,
+                isTrusted: isTrusted,
+                purged: shells[index].purges.orders,
+                bugs: SeededBugs(swarm.bugs)
+            )
+            step(shells[index], .page(read))
         case .turn(let index, _, let loop): turn(shells[index], loop)
         case .check(let index, _, let loop, let query, let asked):
             check(shells[index], loop, query, asked)
@@ -209,6 +219,8 @@ final class World {
         case .repair(let index, _, let event): repair(shells[index], event)
         case .undo(let index, let key, let dot): undo(shells[index], key, dot)
         case .cache(let action): perform(action)
+        case .order(let tenant): order(tenant)
+        case .slowCheck(let index, _, let query, let asked): answer(shells[index], 0, query, asked)
         }
     }
 
@@ -246,6 +258,7 @@ final class World {
         shell.knownSeat = shell.core?.seat
         shell.counted = HeldSet()
         if let core = shell.core { count(core, shell) }
+        openPurges(shell)
         openDesk(shell)
         if !caches.isEmpty {
             shell.holder = Holder(bounds: swarm.cacheBounds, bugs: boot.bugs)
@@ -342,6 +355,7 @@ final class World {
             shell.queue.append((sequence, change))
         case .show(let sequence, let change):
             ledger.passes(change)
+            learnPurge(from: change, shell)
             shell.own.posts.append(.show(sequence, change))
             post(.show(sequence, change), shell)
         case .vouch(let lease):
@@ -416,7 +430,7 @@ final class World {
     }
 
     /// The mailbox, in order; then the answers leave.
-    private func drain(_ shell: Shell, _ loop: Int) {
+    func drain(_ shell: Shell, _ loop: Int) {
         shell.loops[loop].drain { post in
             guard case .acknowledge(_, let durability, let dots) = post else { return }
             ledger.told(dots, durability, at: shell.index, now: now)
@@ -436,6 +450,10 @@ final class World {
         }
         // A turn reads requests, then drains its mailbox, then decides.
         drain(shell, loop)
+        answer(shell, loop, query, asked)
+    }
+
+    private func answer(_ shell: Shell, _ loop: Int, _ query: Query, _ asked: UInt64) {
         let bound = swarm.boundMillis * millisecond
         switch shell.decide(query, loop: loop, now: shell.instant(now), boundNanos: bound) {
         case .allow:
