@@ -300,6 +300,46 @@ extension StateFile {
         #expect(bench.checkpoint.tally.sketch == clean.checkpoint.tally.sketch)
     }
 
+    @Test(
+        "a key that is out of order neither stops the purge nor ends it early",
+        arguments: [0, 8],
+        [0x00, 0xFF] as [UInt8]
+    )
+    func corruptKey(offset: Int, byte: UInt8) throws {
+        let bench: PurgeBench = try prepared()
+        let tables: StateTables = bench.state.tables
+        func own(_ table: Table) throws -> [[UInt8]] {
+            try bench.rows(table).filter { $0.starts(with: purged.key) }
+        }
+        let file: URL = URL(fileURLWithPath: bench.scratch.path + "/state.mdb")
+        for table in [tables.marks, tables.evidence] {
+            let rows: [[UInt8]] = try own(table)
+            let row: [UInt8] = Array(rows[rows.count / 2].prefix(MarkKey.encodedBytes))
+            let handle: FileHandle = try FileHandle(forUpdating: file)
+            let content: Data = try Data(contentsOf: file)
+            var start: Int = 0
+            while let found = content.range(of: Data(row), in: start..<content.count) {
+                try handle.seek(toOffset: UInt64(found.lowerBound + offset))
+                try handle.write(contentsOf: [UInt8](repeating: byte, count: 8))
+                start = found.upperBound
+            }
+            #expect(try own(table) != rows)
+        }
+        let other = try bench.rows(tables.marks).filter { $0.starts(with: others[1].key) }
+        try bench.purge()
+        #expect(try own(tables.marks).isEmpty && own(tables.evidence).isEmpty)
+        #expect(try bench.rows(tables.marks).filter { $0.starts(with: others[1].key) } == other)
+    }
+
+    @Test("an order that an earlier release's restore has rewritten still counts")
+    func rewrittenOrder() throws {
+        let bench: PurgeBench = try prepared()
+        let name: String = String(decoding: PurgeOrders.order(for: others[0]).name, as: UTF8.self)
+        try bench.merge([register(name, dot(1, node: 94), generation: 1 << 40, value: "")])
+        try bench.checkpoint.beginPurge(of: [others[0]])
+        #expect(bench.checkpoint.purge.pending == [others[0]])
+    }
+
     @Test("a transaction that the disk refuses changes nothing, and is repeated")
     func fullDisk() throws {
         let (bench, clean) = (try prepared(), try prepared(hasTenant: false))

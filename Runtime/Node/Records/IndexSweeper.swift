@@ -3,7 +3,7 @@
 //     an erasure is counted ──► read a page each tick ──► wait for the other nodes ──► rewrite
 //
 // `IndexErasure` decides what is replaced and when. A pass stores its position once a minute.
-// The entries of a purged tenant are pointed at its order, which waits for no other node.
+// The entries of a purged tenant are pointed at its order; that alone waits for no other node.
 
 import AdminAPI
 import Cluster

@@ -70,7 +70,7 @@ final class PurgeDriver {
 
     private func isStored(orderOf tenant: TenantID) -> Bool {
         let order: Register = PurgeOrders.order(for: tenant)
-        return (try? node.view.read { try $0.register(order.name) == order }) ?? false
+        return (try? node.view.read { try $0.register(order.name) != nil }) ?? false
     }
 
     /// Orders only accumulate, so two catalogs with equally many have the same ones.

@@ -16,15 +16,6 @@ extension Person {
     public var erasure: MarkKey { MarkKey(person: self, scope: .tenant, reason: .erasure) }
 }
 
-extension TenantID {
-    /// The eight bytes with which the keys of the tenant's rows begin.
-    var key: [UInt8] {
-        var key: [UInt8] = []
-        key.append(bigEndian: raw)
-        return key
-    }
-}
-
 extension WriteTransaction {
     /// Whether an erasure stands; a damaged mark says no, as nothing erased comes back.
     func isErased(_ person: Person, _ tables: StateTables) throws(StorageError) -> Bool {
@@ -117,21 +108,6 @@ extension WriteTransaction {
         while let key = try firstKey(from: prefix, in: table), key.starts(with: prefix) {
             try delete(key, in: table)
         }
-    }
-
-    /// Deletes at most `limit` rows of a tenant, table by table, and returns how many.
-    func deleteRows(of tenant: TenantID, in all: [Table], limit: Int) throws(StorageError) -> Int {
-        let prefix: [UInt8] = tenant.key
-        var count: Int = 0
-        for table in all {
-            while count < limit, let key = try firstKey(from: prefix, in: table),
-                key.starts(with: prefix)
-            {
-                guard try delete(key, in: table) else { throw .corruptStructure }
-                count += 1
-            }
-        }
-        return count
     }
 
     func firstKey(from start: [UInt8], in table: Table) throws(StorageError) -> [UInt8]? {

@@ -254,7 +254,7 @@ extension Span<UInt8> {
     }
 
     /// Whether the checksum at the end of `value` is right for this key.
-    fileprivate func matches(checksummed value: Span<UInt8>) -> Bool {
+    func matches(checksummed value: Span<UInt8>) -> Bool {
         let bytes: Int = value.count - 8
         guard bytes >= 0 else { return false }
         return value.word(at: bytes) == SipHash.checksum.hash(self, then: value, count: bytes)

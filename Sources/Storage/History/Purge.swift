@@ -140,10 +140,10 @@ extension WriteTransaction {
         of tenant: TenantID,
         _ tables: StateTables
     ) throws(StorageError) -> Bool {
-        let order: Register = PurgeOrders.order(for: tenant)
+        // Only the name counts, because an earlier release's `restore` rewrites the order.
+        let name: [UInt8] = PurgeOrders.order(for: tenant).name
         var buffer: Unsealed = Unsealed()
-        let found: Found = try read(order.name, in: tables.registers, into: &buffer)
-        return found == .intact && decodedRegister(buffer) == order
+        return try read(name, in: tables.registers, into: &buffer) == .intact
     }
 
     /// Returns how many it has deleted; a corrupt row is left to the repair of settings.
@@ -186,27 +186,13 @@ extension WriteTransaction {
         _ tables: StateTables
     ) throws(StorageError) -> (count: Int, corruptCount: Int) {
         var row: Unsealed = Unsealed()
-        var place: RowPlace = RowPlace()
-        var (isOwn, isIntact): (Bool, Bool) = (false, false)
-        func take(_ key: Span<UInt8>, _ value: Span<UInt8>) {
-            place = RowPlace(key, value)
-            isOwn = key.count >= 8 && key.word(at: 0) == tenant.raw
-            isIntact =
-                isOwn && place.hasRecordSize && (try? row.open(key: key, value: value)) != nil
-        }
-        var (count, corruptCount): (Int, Int) = (0, 0)
-        let marks = try cursor(tables.marks)
-        var isThere: Bool = try marks.seek(tenant.key, take)
-        while isThere, isOwn, count < limit {
-            if isIntact {
+        var corruptCount: Int = 0
+        let count: Int = try deleteRows(of: tenant, in: [tables.marks], limit: limit) {
+            if RowPlace($0, $1).hasRecordSize, (try? row.open(key: $0, value: $1)) != nil {
                 toggles.add(row.bytes.span, count: row.bytes.count)
             } else {
-                guard place.fitsItsPage else { throw .corruptStructure }
                 corruptCount += 1
             }
-            try marks.delete()
-            count += 1
-            isThere = try marks.next(take)
         }
         return (count, corruptCount)
     }

@@ -28,9 +28,18 @@ struct RowPlace {
 
     var page: UInt { keyAddress / Limits.statePageBytes }
 
+    private var isInline: Bool {
+        valueAddress >= keyAddress && valueAddress <= keyAddress + UInt(keyCount) + 1
+    }
+
+    /// A weaker `fitsItsPage` for pages that the transaction has changed, which are not aligned.
+    var hasPossibleSize: Bool {
+        keyCount + (isInline ? valueCount : 0) <= Int(Limits.statePageBytes)
+            && valueCount <= Limits.markMostBytes
+    }
+
     /// Whether the row ends within its page; a large value has pages of its own.
     var fitsItsPage: Bool {
-        let isInline = valueAddress >= keyAddress && valueAddress <= keyAddress + UInt(keyCount) + 1
         let end = isInline ? valueAddress + UInt(valueCount) : keyAddress + UInt(keyCount)
         return (end - 1) / Limits.statePageBytes == page
     }

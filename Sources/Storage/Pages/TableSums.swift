@@ -37,12 +37,18 @@ extension WriteTransaction {
 
     /// Updates the sum before the row under a key is replaced; `term` is 0 for a deletion.
     func updateSum(of table: Table, key: [UInt8], term: UInt64) throws(StorageError) {
-        guard let place = table.sum, var sum = try? number(place.name, in: Table(dbi: place.meta))
-        else { return }
-        let rows = try cursor(table)
-        _ = try rows.seek(key) { found, value in
-            if found.equals(key) { sum ^= TableSum.term(value) }
+        guard table.sum != nil else { return }
+        var terms: UInt64 = term
+        _ = try cursor(table).seek(key) { found, value in
+            if found.equals(key) { terms ^= TableSum.term(value) }
         }
-        try set(place.name, to: sum ^ term, in: Table(dbi: place.meta))
+        try toggleSum(of: table, by: terms)
+    }
+
+    /// Adds rows to the sum or removes them, given the exclusive or of their terms.
+    func toggleSum(of table: Table, by terms: UInt64) throws(StorageError) {
+        guard let place = table.sum, let sum = try? number(place.name, in: Table(dbi: place.meta))
+        else { return }
+        try set(place.name, to: sum ^ terms, in: Table(dbi: place.meta))
     }
 }

@@ -17,7 +17,7 @@ struct TenantPurgeVerb: ParsableCommand {
               quell tenant purge acme --dry-run
             """
     )
-    /// Enough for a small tenant; the operator of a large one runs the command again.
+    /// Enough for a small cluster; the operator of a large one runs the command again.
     private static let patience: Duration = .seconds(15)
 
     @Argument(help: "Name of the deleted tenant.")
