@@ -29,7 +29,7 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x
 
 BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
            "tenants", "years", "seal", "etcd", "busy-wait", "uncached", "beyond-memory", "platform",
-           "t", "z")
+           "idle", "t", "z")
 """Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y")
@@ -131,6 +131,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from fairness import fairness_rows
     from growing import join_rows, tenant_rows
     from handovers import handover_rows
+    from idling import idle_rows
     from lookups import table_rows
     from multitude import multitude_rows
     from newsletter import mailer_rows, newsletter_rows
@@ -161,7 +162,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "cache-miss": miss_rows, "cache-start": cache_start_rows,
             "join": join_rows, "tenants": tenant_rows, "platform": platform_rows,
             "years": years_rows, "seal": seal_rows, "rules": rule_rows,
-            "etcd": etcd_rows, "busy-wait": busy_wait_rows,
+            "etcd": etcd_rows, "busy-wait": busy_wait_rows, "idle": idle_rows,
             "uncached": uncached_rows, "beyond-memory": beyond_memory_rows,
             "js": script_rows, "tls": tls_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
