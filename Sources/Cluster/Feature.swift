@@ -3,6 +3,8 @@
 // Docs/operating/upgrade.md has the same table, and a test compares the two. Storage cannot import
 // this module, and checks the layouts of its own files.
 
+public import Suppression
+
 /// Something that nodes of an earlier release would ignore, refuse or misread.
 ///
 /// The raw value is its name in `GET /v1/upgrade`.
@@ -131,6 +133,15 @@ public enum Feature: String, CaseIterable, Sendable {
         case .functionGrants: (7, "functions that name the tenant of a suppression")
         case .tenantPurge: (7, "purging a tenant")
         case .platformKeys: (7, "sign-up keys and feed keys")
+        }
+    }
+}
+
+extension StreamFlag {
+    /// Nodes refuse a change of the flag until the cluster has this feature.
+    public var feature: Feature {
+        switch self {
+        case .essential: .essentialStreams
         }
     }
 }

@@ -19,8 +19,9 @@
             [
                 "tenant", "tenant-claim", "stream", "topic", "key", "key-limits", "token-key",
                 "secret", "domain-rules", "erased", "undo", "forwarder", "forwarder-status",
-                "domains", "pages", "retention", "soft-bounces", "labels", "addresses", "essential",
+                "domains", "pages", "retention", "soft-bounces", "labels", "addresses",
             ].map { (kind: String) in Array(kind.utf8) }
+                + StreamFlag.allCases.map { (flag: StreamFlag) in Array(flag.rawValue.utf8) }
         )
 
         /// The purged tenants.

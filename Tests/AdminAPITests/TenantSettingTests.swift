@@ -44,6 +44,12 @@ import Testing
         #expect(isShown == (rows[0] != rows[1]))
     }
 
+    @Test("a purge deletes it", arguments: TenantValue.Kind.allCases)
+    func purged(kind: TenantValue.Kind) {
+        let setting: Setting = .tenantValue(TenantID(raw: 7), example(kind))
+        #expect(PurgeOrders.owner(ofSetting: setting.registerName) == TenantID(raw: 7))
+    }
+
     @Test("its path has two routes, both for admins", arguments: TenantValue.Kind.allCases)
     func routes(kind: TenantValue.Kind) {
         let rows: [Route] = AdminEndpoint.all.map(\.row).filter {

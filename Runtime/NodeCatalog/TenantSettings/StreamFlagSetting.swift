@@ -16,7 +16,7 @@ struct StreamFlagSetting: TenantSetting {
     var operationIDs: (get: String, set: String) {
         (name, "set" + name.prefix(1).uppercased() + name.dropFirst())
     }
-    var feature: Feature? { flag.definition.feature }
+    var feature: Feature? { flag.feature }
 
     var getOperation: Operation {
         Operation(

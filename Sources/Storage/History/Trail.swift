@@ -19,12 +19,13 @@ public struct Act: Equatable, Sendable {
 
     package static let prefix: [UInt8] = [UInt8](repeating: 0, count: MarkKey.encodedBytes)
     /// Registers whose values are kept: a secret that was replaced must not stay for ever.
-    fileprivate static let plain: [[UInt8]] = [
+    private static let plainKinds: [String] = [
         "key/", "admin/", "deployer/", "voters", "function/", "ban/", "grant/", "stream/", "topic/",
         "format", "ledger", "undo", "signers/", "recovery/", "era/", "retention/", "erased/",
         "action/", "key-limits/", "domains/", "recovery-claim/", "soft-bounces/", "addresses/",
-        "essential/",
-    ].map { Array($0.utf8) }
+    ]
+    fileprivate static let plain: [[UInt8]] =
+        (plainKinds + StreamFlag.allCases.map { "\($0.rawValue)/" }).map { Array($0.utf8) }
 
     /// The value of an act's row, the same on every node.
     static func row(of register: Register, atMillis millis: UInt64) -> [UInt8] {
