@@ -17,14 +17,16 @@ package struct Polling: Sequence, IteratorProtocol {
     package struct Round {
         fileprivate let began: SuspendingClock.Instant = .now
         fileprivate let limit: Duration?
+        /// The sum of the pauses so far, if only they count toward the limit.
+        fileprivate var paused: Duration?
 
         /// The time since the wait began.
         package var elapsed: Duration { began.duration(to: .now) }
         /// Whether the deadline has passed.
-        package var isLate: Bool { limit.map { elapsed >= $0 } ?? false }
+        package var isLate: Bool { limit.map { (paused ?? elapsed) >= $0 } ?? false }
     }
 
-    private let round: Round
+    private var round: Round
     private let pause: Duration
     private var hasBegun: Bool = false
     private var isOver: Bool = false
@@ -35,10 +37,19 @@ package struct Polling: Sequence, IteratorProtocol {
         self.pause = pause
     }
 
+    /// Counts only the pauses toward the limit, so that a distant or slow node gets as many rounds.
+    package init(pausingFor limit: Duration, every pause: Duration) {
+        round = Round(limit: limit, paused: Duration.zero)
+        self.pause = pause
+    }
+
     /// Pauses, except before the first round.
     package mutating func next() -> Round? {
         if isOver { return nil }
-        if hasBegun { Thread.sleep(forTimeInterval: pause / Duration.seconds(1)) }
+        if hasBegun {
+            Thread.sleep(forTimeInterval: pause / Duration.seconds(1))
+            if let paused = round.paused { round.paused = paused + pause }
+        }
         hasBegun = true
         isOver = round.isLate
         return round

@@ -20,6 +20,16 @@ struct PollingTests {
         #expect(beganLate.last == true && beganLate.count <= 2)
     }
 
+    @Test("slow rounds use up none of a limit on the pauses")
+    func pauses() {
+        var count: Int = 0
+        for round in Polling(pausingFor: .milliseconds(5), every: .milliseconds(1)) {
+            count += 1
+            while round.elapsed < .milliseconds(10) { continue }
+        }
+        #expect(count == 6)
+    }
+
     @Test("without a limit, rounds go on with a pause between them")
     func endless() {
         let rounds: [Polling.Round] = Array(Polling(every: .milliseconds(5)).prefix(4))

@@ -52,7 +52,7 @@ struct Voters: ParsableCommand {
         _ client: QuellClient,
         _ change: () throws(ClientError) -> Changed
     ) throws(ClientError) -> Changed {
-        for round in Polling(for: connectionWait, every: .milliseconds(250)) {
+        for round in Polling(pausingFor: connectionWait, every: .milliseconds(250)) {
             if round.isLate { break }
             let isReady: Bool = try client.complaint("/readyz") == nil
             do throws(ClientError) { return try change() } catch {

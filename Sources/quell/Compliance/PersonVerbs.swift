@@ -105,7 +105,7 @@ struct Erase: ParsableCommand {
             _ = try doors.call { client throws(ClientError) in
                 try client.suppress(address: address.text, stream: "*", reason: "erasure")
             }
-            for _ in Polling(for: Erase.patience, every: .milliseconds(500)) {
+            for _ in Polling(pausingFor: Erase.patience, every: .milliseconds(500)) {
                 signed = try SignedReport(doors, about: address)
                 if signed.report.isErasedWhereAsked { break }
             }

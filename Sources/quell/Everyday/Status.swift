@@ -29,7 +29,7 @@ struct Status: ParsableCommand {
         var seen = try Survey(doors)
         // Just after a start, the voters' reports are still on their way.
         if seen.lacksOnlyTolerance {
-            for _ in Polling(for: Survey.reportWait, every: Survey.pause).dropFirst() {
+            for _ in Polling(pausingFor: Survey.reportWait, every: Survey.pause).dropFirst() {
                 seen = try Survey(doors)
                 guard seen.lacksOnlyTolerance else { break }
             }

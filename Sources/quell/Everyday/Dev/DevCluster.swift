@@ -196,7 +196,7 @@ struct DevCluster {
     /// Waits until every node answers 200, or one has ended.
     private func wait(for path: String, seconds: Int) throws {
         var against: [String] = []
-        for _ in Polling(for: .seconds(seconds), every: .milliseconds(50)) {
+        for _ in Polling(pausingFor: .seconds(seconds), every: .milliseconds(50)) {
             against = []
             for (node, pid) in zip(file.nodes, pids) {
                 if let code = Spawn.ended(pid) { throw died(node, code) }
@@ -252,7 +252,7 @@ struct DevCluster {
     /// Writes a register, for 20 s: the first ones are the node's own, right after it starts to
     /// listen, and on a busy machine a write may take longer than its caller waits.
     private func insist(_ write: () throws -> Void) throws {
-        for round in Polling(for: .seconds(20), every: .milliseconds(50)) {
+        for round in Polling(pausingFor: .seconds(20), every: .milliseconds(50)) {
             if round.isLate { break }
             do { return try write() } catch { continue }
         }
@@ -263,7 +263,7 @@ struct DevCluster {
     private func waitForCatalog(seconds: Int) throws {
         for node in file.nodes {
             var isKnown = false
-            for _ in Polling(for: .seconds(seconds), every: .milliseconds(50)) {
+            for _ in Polling(pausingFor: .seconds(seconds), every: .milliseconds(50)) {
                 isKnown = knowsAll(node)
                 if isKnown { break }
             }

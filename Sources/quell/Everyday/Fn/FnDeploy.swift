@@ -203,7 +203,7 @@ struct Deployer {
     private func waitUntilReady(_ published: PublishedFunction, millis: Int) throws(Failure) {
         let settled: Set<String> = ["ready", "active", "canary", "shadow", "unreachable"]
         var places: [VersionPlace] = []
-        for _ in Polling(for: .milliseconds(millis), every: .milliseconds(25)) {
+        for _ in Polling(pausingFor: .milliseconds(millis), every: .milliseconds(25)) {
             places = try self.places(published.digest)
             for place in places where place.state == "failed" {
                 throw Failure(
@@ -225,7 +225,7 @@ struct Deployer {
     /// Asks every loop of every node that can be reached, until all run the new version.
     private func proved(_ activated: ActivatedFunction) throws(Failure) -> Deployment {
         var done = Deployment(activated: activated, places: [], millis: millis)
-        for _ in Polling(for: .seconds(15), every: .milliseconds(25)) {
+        for _ in Polling(pausingFor: .seconds(15), every: .milliseconds(25)) {
             var states = doors.addresses.compactMap { probe($0, activated) }
             let digest = activated.trial?.digest ?? activated.digest
             if let digest, doors.addresses.count == 1 {
@@ -244,7 +244,7 @@ struct Deployer {
     /// Names the cache nodes that do not run a version after 2 s; that changes no exit code.
     private func noteLaggingCaches(_ digest: String) {
         var late: [VersionPlace] = []
-        for _ in Polling(for: .seconds(2), every: .milliseconds(50)) {
+        for _ in Polling(pausingFor: .seconds(2), every: .milliseconds(50)) {
             let listing: FunctionListing? = try? doors.call { client throws(ClientError) in
                 try client.functions()
             }

@@ -18,7 +18,7 @@ extension Deployer {
     func waitForCaches(toFetch digest: String, bytes: Int) throws(Failure) {
         let millis: Int = Deployer.transferMillis(bytes: bytes)
         guard millis > 0 else { return }
-        for _ in Polling(for: .milliseconds(millis), every: .milliseconds(100)) {
+        for _ in Polling(pausingFor: .milliseconds(millis), every: .milliseconds(100)) {
             let listing = try doors.call { client throws(ClientError) in try client.functions() }
             let caches: [VersionPlace] =
                 listing.versions.first { $0.digest == digest }?.caches ?? []
