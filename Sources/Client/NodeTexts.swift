@@ -3,7 +3,7 @@
 // Nodes before 0.6.0 send no error codes, so their texts are translated into codes here. Do not
 // extend those tables: give a new error a code (Sources/Wire/ErrorCode.swift).
 
-package import Wire
+import Wire
 
 /// What a node's texts mean.
 package enum NodeTexts {
