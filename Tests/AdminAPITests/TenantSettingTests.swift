@@ -50,12 +50,15 @@ import Testing
         #expect(PurgeOrders.owner(ofSetting: setting.registerName) == TenantID(raw: 7))
     }
 
-    @Test("its path has two routes, both for admins", arguments: TenantValue.Kind.allCases)
+    @Test(
+        "its path has two routes for admins; a sign-up key reaches only the branding",
+        arguments: TenantValue.Kind.allCases
+    )
     func routes(kind: TenantValue.Kind) {
         let rows: [Route] = AdminEndpoint.all.map(\.row).filter {
             $0.path.description == "/v1/\(kind.rawValue)"
         }
         #expect(rows.map(\.methods.words) == ["GET", "POST"])
-        #expect(rows.allSatisfy { $0.access == .admin })
+        #expect(rows.allSatisfy { $0.access == (kind == .pages ? .signingUp : .admin) })
     }
 }

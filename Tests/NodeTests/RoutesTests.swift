@@ -28,7 +28,9 @@ import Wire
         let forSupport = AdminRoute.all.filter { $0.row.access == .supporting }
         #expect(forSupport == [.suppress, .consent, .preferences, .setPreferences])
         #expect(AdminRoute.recipients.row.access == .listingAddresses)
-        let known: [AdminRoute] = open + forPipelines + forViewers + forSupport + [.recipients]
+        #expect(AdminRoute.addTenant.row.access == .signingUp)
+        let single: [AdminRoute] = [.recipients, .addTenant]
+        let known: [AdminRoute] = open + forPipelines + forViewers + forSupport + single
         let others = AdminRoute.all.filter { !known.contains($0) }
         #expect(others.allSatisfy { $0.row.access == .admin })
     }
