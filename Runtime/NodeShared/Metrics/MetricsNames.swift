@@ -271,8 +271,8 @@ enum MetricName: String, CaseIterable {
                 + "recipient), unverified (signed with an unknown Amazon SNS certificate), "
                 + "widened (unknown stream or topic), inferred (stopped marketing mail instead of "
                 + "a transactional stream), echo (forwarded by Quell), skipped (perhaps "
-                + "forwarded by Quell), discarded (because of the response's status) or refused "
-                + "(whole requests)."
+                + "forwarded by Quell), discarded (because of the response's status), purged "
+                + "(dropped because its tenant is purged) or refused (whole requests)."
         case .functionTime: "Time spent in function calls that returned a response."
         case .functionOverruled:
             "Times that a check function returned allow and the node returned deny or "
