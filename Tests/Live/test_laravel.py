@@ -160,8 +160,11 @@ def test_the_applications_limits_win(shop: Shop, own: Cluster, settings: str) ->
     """Each line counts a job's attempts during an outage, up to five."""
     if settings == "quell mailer":
         shop.add_quell_mailer()
-    cases = [("", "", 5), ("", "--tries=1", 1), ("", "--tries=3", 3), ("$mail->tries = 1;", "", 1),
-             ("$mail->tries = 2;", "--tries=4", 2), ("$mail->maxExceptions = 2;", "", 2),
+    cases = [("", "", 5 if settings == "all mailers" else 1), ("", "--tries=1", 1),
+             ("", "--tries=3", 3), ("$mail->tries = 1;", "", 1),
+             ("$mail->tries = 2;", "--tries=4", 2),
+             ("$mail->maxExceptions = 2;", "--tries=4", 2),
+             ("$mail->maxExceptions = 2;", "", 2 if settings == "all mailers" else 1),
              ("$mail->retryUntil = time() - 1;", "", 1),
              ("$mail->retryUntil = time() + 3600;", "--tries=1", 5)]
     with outage(own, "stopped"):
@@ -186,10 +189,13 @@ def test_failures_that_are_not_quells(
 
 
 def test_a_quell_mailers_job_outlasts_an_outage(shop: Shop, own: Cluster) -> None:
+    """Its payload sets no attempts, so a worker with any release applies its own limit."""
     shop.add_quell_mailer()
+    payload, = shop.php(QUEUE + "echo DB::table('jobs')->value('payload');")
+    assert json.loads(payload)["maxTries"] is None
     with outage(own, "stopped"):
-        assert "[]" not in shop.php(QUEUE + "work(); work();")
-    assert shop.php("work();") == ["[]"] and shop.recipients == [ANN, BOB]
+        assert "[]" not in shop.php("work('--tries=100'); work('--tries=100');")
+    assert shop.php("work('--tries=100');") == ["[]"] and shop.recipients == [ANN, BOB]
     assert not [one for one in (shop.folder / "c").rglob("*") if one.is_file()]
 
 

@@ -36,7 +36,7 @@ final class JobListener
         $class = $event->job->payload()['data']['commandName'] ?? null;
         $this->saved = new SavedProgress($this->app, $id, in_array($class, self::DELIVERY_JOBS));
         Progress::$current = $this->saved->progress;
-        $this->retries->beforeAttempt($event->job, $this->saved);
+        $this->retries->beforeAttempt($event->job);
     }
 
     public function timeOut(JobTimedOut $event): void

@@ -21,8 +21,8 @@ use Quell\Mailer\Progress;
  * `--tries`, which is unknown when the job is queued. The payload therefore allows any number of
  * attempts, and this class applies the worker's limit or, if there is none, its own.
  *
- * Without the key `quell` in config/mail.php, it retries only what Quell has delayed or begun, so
- * that an application that was set up for release 0.5.0 keeps its other failures as they were.
+ * Without the key `quell` in config/mail.php, payloads stay unchanged. Such an application may have
+ * workers with the package of 0.5.0, which would repeat a changed payload without a limit.
  */
 final class Retries
 {
@@ -50,7 +50,7 @@ final class Retries
         if (!$isMail || isset($payload['maxTries']) || isset($payload['retryUntil'])) {
             return [];
         }
-        $config = Transports::config();
+        $config = config('mail.quell');
         return $config === null || ($config['mode'] ?? null) === 'observe'
             ? [] : ['maxTries' => 0, self::FIELD => true];
     }
@@ -72,14 +72,9 @@ final class Retries
     }
 
     /** A killed worker, or middleware that releases the job, uses up an attempt unnoticed. */
-    public function beforeAttempt(Job $job, SavedProgress $saved): void
+    public function beforeAttempt(Job $job): void
     {
-        if (!self::isOurs($job) || $job->attempts() <= 1) {
-            return;
-        }
-        $isRetried = $this->workerTries !== null || self::retriesAnyOutage()
-            || $saved->hasWaited() || $saved->progress->earlier;
-        if (!$isRetried || !$this->allowsAttempt($job->attempts())) {
+        if (self::isOurs($job) && !$this->allowsAttempt($job->attempts())) {
             $text = "{$job->resolveName()} has been attempted too many times.";
             $job->fail(new MaxAttemptsExceededException($text));
         }
@@ -96,12 +91,8 @@ final class Retries
 
     public function afterError(Job $job, \Throwable $error, SavedProgress $saved): void
     {
-        if ($error instanceof NotSent && self::isOurs($job) && !self::retriesAnyOutage()) {
-            $saved->noteWaiting();
-        }
         $isTemporary = $error instanceof NotSent
-            || self::retriesAnyOutage() && $saved->progress->hasMail
-                && Delivery::isTemporary($error);
+            || $saved->progress->hasMail && Delivery::isTemporary($error);
         $this->failUnlessRetried($job, $error, $isTemporary && $saved->isSaved());
         if (!$job->isDeletedOrReleased() && $seconds = $this->pause($job, $error)) {
             $job->release($seconds);
@@ -111,11 +102,6 @@ final class Retries
     private static function isOurs(Job $job): bool
     {
         return isset($job->payload()[self::FIELD]);
-    }
-
-    private static function retriesAnyOutage(): bool
-    {
-        return config('mail.quell') !== null;
     }
 
     private function allowsAttempt(int $number): bool

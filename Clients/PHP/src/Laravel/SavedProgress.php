@@ -20,7 +20,6 @@ final class SavedProgress
     private const SECONDS = 30 * 86_400;
     /** A full page takes about 3 KB. */
     private const PAGE_COPIES = 100;
-    private const WAITING = 'waiting';
 
     public readonly Progress $progress;
     private int $earlierPages = 0;
@@ -28,7 +27,6 @@ final class SavedProgress
     private int $savedCopies = 0;
     private bool $isSaved = true;
     private bool $hasWarned = false;
-    private bool $hasWaited = false;
 
     public function __construct(
         private readonly Application $app,
@@ -63,36 +61,12 @@ final class SavedProgress
         }
     }
 
-    /** Records that the job is waiting for Quell, and has not lost its attempt to another cause. */
-    public function noteWaiting(): void
-    {
-        try {
-            $this->put($this->key(self::WAITING), true);
-        } catch (\Throwable $error) {
-            $this->isSaved = false;
-            $this->warn('save', $error);
-        }
-    }
-
-    public function hasWaited(): bool
-    {
-        try {
-            return $this->hasWaited = (bool) $this->app['cache']->get($this->key(self::WAITING));
-        } catch (\Throwable $error) {
-            $this->warn('read', $error);
-            return false;
-        }
-    }
-
     public function delete(): void
     {
         $pages = $this->earlierPages + ceil(count($this->progress->added) / self::PAGE_COPIES);
         try {
             for ($page = 0; $page < $pages; $page++) {
                 $this->app['cache']->forget($this->key($page));
-            }
-            if ($this->hasWaited) {
-                $this->app['cache']->forget($this->key(self::WAITING));
             }
         } catch (\Throwable $error) {
             $this->warn('delete', $error);
@@ -127,7 +101,7 @@ final class SavedProgress
     }
 
     /** Release 0.5.0 wrote the whole list under the first page's key. */
-    private function key(int|string $page): string
+    private function key(int $page): string
     {
         return $page === 0 ? "quell:$this->id" : "quell:$this->id:$page";
     }

@@ -38,7 +38,7 @@ final class Transports
     }
 
     /** @return array<string, mixed>|null The settings for mailers that have none of their own. */
-    public static function config(): ?array
+    private static function config(): ?array
     {
         $mailers = config('mail.mailers', []);
         return config('mail.quell') ?? Arr::first(
