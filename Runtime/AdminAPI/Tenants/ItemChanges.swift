@@ -60,11 +60,13 @@ extension AdminService {
         let bits: UInt64 = Limits.deletionRandomBits
         let id: UInt64 = now().wallMillis << bits | UInt64.random(in: 0..<1 << bits)
         let change: Deletions.Request = erases ? .erase : .delete(id: id)
+        let warning: String? = erases ? missingVersionWarning : nil
         return try carryOut(change, of: own, with: more, request) { writes in
             .object { json in
                 json.field("name", name)
                 json.field("deleted", true)
                 if !writes.contains(where: { $0.final }) { json.field("restorable", true) }
+                if let warning { json.field("warning", warning) }
             }
         }
     }

@@ -27,28 +27,33 @@ extension AdminService {
     }
 
     /// The settings that delete a tenant's branding, and the functions that verify its callers.
-    func cleanup(after tenant: KnownTenant) throws(Refused) -> [(Setting, final: Bool)] {
+    func cleanup(after tenant: KnownTenant) -> [(Setting, final: Bool)] {
         // Final, so that it also replaces branding that this node has not received yet.
         let branding: Setting = .tenantValue(tenant.id, .pages(json: Array("{}".utf8)))
-        return try [(branding, final: true)] + versionRemovals(after: tenant)
+        return [(branding, final: true)] + versionRemovals(after: tenant)
+    }
+
+    /// Says which running version `versionRemovals` cannot examine, or nil if the node has all.
+    ///
+    /// A lease covers the activations, but their artifacts arrive later, or may be lost.
+    var missingVersionWarning: String? {
+        for (activation, _) in catalog.activations where FunctionName(activation.name).tenant == nil
+        {
+            let running: [ArtifactDigest?] = [activation.digest, activation.trial?.digest]
+            for case let digest? in running where deploys.labels[digest] == nil {
+                return "This node lacks the active version of \(activation.name), and cannot tell "
+                    + "whether it belongs to this tenant. Repeat the request later. If no node has "
+                    + "that version, first deploy the function again or remove it."
+            }
+        }
+        return nil
     }
 
     /// The settings that delete the functions that verify a tenant's callers; needs a new lease.
     ///
     /// Such a function has a name that all tenants share, so only its versions for this tenant are
     /// deleted. If one of them is active, it is removed too, so that no older version takes over.
-    func versionRemovals(after tenant: KnownTenant) throws(Refused) -> [(Setting, final: Bool)] {
-        // A lease covers the activations, but their artifacts arrive later.
-        for (activation, _) in catalog.activations where FunctionName(activation.name).tenant == nil
-        {
-            let running: [ArtifactDigest?] = [activation.digest, activation.trial?.digest]
-            for case let digest? in running where deploys.labels[digest] == nil {
-                throw Refused(
-                    .unavailable,
-                    "This node lacks the active version of \(activation.name); try again."
-                )
-            }
-        }
+    func versionRemovals(after tenant: KnownTenant) -> [(Setting, final: Bool)] {
         let reach: TenantReach = .tenant(String(decoding: tenant.name, as: UTF8.self))
         let versions: [ArtifactNotice] = deploys.machine.notices.filter {
             FunctionName($0.name).tenant == nil && deploys.labels[$0.digest]?.reach == reach

@@ -67,9 +67,11 @@ extension AdminService {
             )
         }
         if !isEarly { try requireOldDeletion(of: tenant.id) }
+        // A purge cannot be repeated to delete a version that it has missed.
+        if let warning = missingVersionWarning { throw Refused(.unavailable, warning) }
         let words: String = "purged the tenant \(name) (\(hexText(tenant.id.raw)))"
         let action: Setting = .action(id: .random(in: .min ... .max), words: words)
-        return try versionRemovals(after: tenant) + [(action, final: false)]
+        return versionRemovals(after: tenant) + [(action, final: false)]
     }
 
     /// Refuses while recipients may still use the links in the tenant's last mail.

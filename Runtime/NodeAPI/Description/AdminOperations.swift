@@ -613,7 +613,10 @@ extension Operation {
         Operation(
             "Delete the resource. Its suppressions and links remain.",
             query: query,
-            answer: .object(["name": .text, "deleted": .flag], optional: ["restorable": .flag]),
+            answer: .object(
+                ["name": .text, "deleted": .flag],
+                optional: ["restorable": .flag, "warning": .text]
+            ),
             .notFound,
             .conflict
         )

@@ -269,6 +269,7 @@ struct TenantVerb: ParsableCommand {
             let erasing: String =
                 "tenant \(name) is deleted and the nodes are erasing its data; "
                 + "`quell tenant list` shows `erased` when a node has finished"
+            if let warning = done.warning { note("warning: \(Terminal.column(warning))") }
             if erase { return options.say(done, erasing) }
             options.say(
                 done,

@@ -75,3 +75,26 @@ def test_on_every_node(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     assert one_click(node, token).status == 200
     stored = admin(site, node, path=f"/v1/suppressions?tenant={gone}&address={reader}").json()
     assert [row["reason"] for row in stored["marks"]] == ["unsubscribe"]
+
+
+def test_a_lost_version_does_not_stop_an_erasure(
+        fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    """The command warns. A purge is refused until the function is removed."""
+    site = fresh(nodes=1)
+    node, (gone, _) = site.node, new_tenant(site)
+    has_noted(node, deploy(site, project(tmp_path, "hook", HOOK))["digest"])
+    node.stop()
+    for file in (node.data / "functions").glob("*.qfn"):
+        file.unlink()
+    node.run()
+    done = quell("tenant", "rm", gone, "--erase", "--cluster", site.file)
+    assert done.returncode == 0 and "lacks the active version of hook" in done.stderr, done
+    eventually(lambda: "\terased" in quell("tenant", "list", "--cluster", site.file).stdout,
+               "the erasure")
+    purge = {"tenant": gone, "now": True}
+    refused = admin(site, node, "POST", "/v1/tenants/purge", purge)
+    assert refused.status == 503 and "active version of hook" in refused.text, refused
+    assert quell("fn", "rm", "hook", "--cluster", site.file).returncode == 0
+    done = quell("tenant", "rm", gone, "--erase", "--cluster", site.file)
+    assert done.returncode == 0 and "warning" not in done.stderr, done
+    assert admin(site, node, "POST", "/v1/tenants/purge", purge).status == 200
