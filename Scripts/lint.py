@@ -60,7 +60,7 @@ TOOLS = {
 ENVIRONMENT = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
 # Ends a tool that hangs. In CI, the linters share the cores with a release build, and
 # take several times as long as on an idle machine.
-SECONDS = 1800
+SECONDS = 3600
 
 
 def run(command):

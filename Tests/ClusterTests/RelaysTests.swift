@@ -179,7 +179,7 @@ struct OverlayTests {
     @Test("up to 32 peers everybody is linked to everybody; above, nobody to more than 64")
     func bounds() {
         for (count, zones) in [(5, 3), (33, 3), (34, 3), (100, 5), (400, 2), (1_000, 5)] {
-            let all = places(count, zones: zones)
+            let all = places(count, zones: zones).sorted(by: Overlay.isBefore)
             let most = all.map { Overlay.peers(of: $0, among: all).count }.max() ?? 0
             if count <= 33 { #expect(most == count - 1) } else { #expect(most < count - 1) }
             #expect(most <= Limits.peersCount)

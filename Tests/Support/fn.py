@@ -28,7 +28,8 @@ def kit():
 
 def fn(cluster, *arguments, code=0, cwd="/", timeout=DEADLINE):
     """`quell fn ...` against a cluster; its output."""
-    kit()
+    if "--shipped" not in arguments:
+        kit()
     told = ["--cluster", str(cluster.file)] if cluster else []
     done = quell("fn", *arguments, *told, cwd=str(cwd), timeout=timeout, env=CACHE)
     assert done.returncode == code, (arguments, done.returncode, done.stdout, done.stderr)

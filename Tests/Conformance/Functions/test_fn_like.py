@@ -9,8 +9,8 @@ from fn import edit, fn, greet, shipped
 
 
 @pytest.mark.parametrize("model", [
-    "cap", "webhook", pytest.param("preferences", marks=pytest.mark.slow),
-    pytest.param("unsubscribe", marks=pytest.mark.slow)])
+    "cap", *(pytest.param(name, marks=pytest.mark.slow)
+             for name in ("webhook", "preferences", "unsubscribe"))])
 def test_what_quell_comes_with(tmp_path, model):
     """`fn new --like` writes a folder that passes its own test, whatever it is called."""
     made = quell("fn", "new", "ours", "--like", model, cwd=str(tmp_path))
