@@ -26,8 +26,10 @@ failed=
 # Lifts what this or an earlier run has left; quiet, as there may be nothing.
 forget() {
     QUELL_URL=$every
-    quell show "$address" 2>/dev/null | sed -n 's/^.*id \([^ ]*\)$/--observed \1/p' |
-        xargs -r quell consent "$address" "${scope[@]}" --method probe >/dev/null 2>&1
+    # Without --observed, the command only prints the IDs. `quell show` would need another scope.
+    local consent=(quell consent "$address" "${scope[@]}" --method probe)
+    "${consent[@]}" 2>/dev/null | grep -oE -e '--observed [^ ]+$' |
+        xargs -r "${consent[@]}" >/dev/null 2>&1
 }
 
 # The decision of one node: 0 allow, 1 deny, 2 unknown.

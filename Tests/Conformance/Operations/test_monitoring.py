@@ -113,7 +113,8 @@ def test_each_severity_reaches_somebody(severity, receivers):
 
 def test_the_probe_tells_what_somebody_outside_meets(cluster, node, tmp_path):
     """A click is answered and known; a node that is not there is found, and the page says so."""
-    env = {"PATH": f"{BINARY.parent}:/usr/bin:/bin", "QUELL_API_KEY": cluster.api_key,
+    key = cluster.add_key("check", "link", "consent")  # The scopes that the script asks for.
+    env = {"PATH": f"{BINARY.parent}:/usr/bin:/bin", "QUELL_API_KEY": key,
            "QUELL_PROBE_ADDRESS": address(), "QUELL_PROBE_TOPIC": "news"}
 
     def probe(*nodes):
