@@ -117,6 +117,9 @@ $commands = new class {
             new ServiceLocator(['mail' => fn () => $withoutPauses]),
         ));
         $count = count($this->queue->get());
+        if ($count === 0) {
+            return 0;
+        }
         $events->addSubscriber(new EventListener\StopWorkerOnMessageLimitListener($count));
         $middleware = [new Messenger\Middleware\HandleMessageMiddleware($handlers)];
         $bus = new Messenger\MessageBus($middleware);
