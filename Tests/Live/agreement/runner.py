@@ -127,7 +127,9 @@ class Sequence:
 
     def repair(self, number):
         self.change(number, change="repair_round", who=self.steps[number].pick(PEOPLE))
-        self.read("n1", [name for name, every in INTERVALS.items() if every == 1])
+        # The copies are made from the last export, which must include this change.
+        self.read("n1", [name for name, every in INTERVALS.items()
+                         if every == 1 or number == STEPS - 1])
 
     def resume_days_later(self):
         self.log.append("40 days pass")
