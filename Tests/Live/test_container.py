@@ -62,12 +62,11 @@ def test_as_its_first_lines_say(image, figure):
         started = re.sub(r"-p \S+ ", "", " ".join(steps[2])).split()
         docker(*started[:1], "--network", "host", *started[1:])
         eventually(lambda: answers("/livez"), "the node answers", every=0.2)
-        said = docker(*steps[3])
-        assert "acme" in said, said
-        docker("exec", "quell", "quell", "stream", "add", "marketing", "--tenant", "acme")
-        docker("exec", "quell", "quell", "key", "add", "worker", "--tenant", "acme", "--scopes",
-               "check")
+        key = docker(*steps[3]).strip()
         eventually(lambda: answers("/readyz"), "the node is ready", every=0.2)
+        check = call("127.0.0.9:8100", "GET", "/v1/check?stream=marketing&address=ann@example.com",
+                     headers={"Authorization": f"Bearer {key}"})
+        assert check.json()["results"][0]["decision"] == "allow", check
         docker("stop", "--time", "15", "quell")
         assert docker("inspect", "--format", "{{.State.ExitCode}}", "quell").strip() == "0"
         figure("image: " + docker("image", "inspect", "--format", "{{.Size}}", image).strip())
