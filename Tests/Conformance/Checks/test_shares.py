@@ -3,8 +3,8 @@
 import contextlib
 import json
 import re
+import select
 import signal
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -127,15 +127,20 @@ def test_a_single_check_does_not_wait_behind_small_batches(tmp_path):
 @pytest.mark.alone
 def test_many_imports_of_one_tenant_do_not_starve_anothers(one):
     """Of eleven equal lists, ten of one tenant, the other tenant's is done first."""
-    def listed(key, name):
-        people = "email\n" + "".join(f"{name}.{n}@example.org\n" for n in range(20_000))
-        answer = call(one.node.http, "POST", "/v1/import?stream=marketing", people,
-                      {"Authorization": f"Bearer {key}", "Content-Type": "text/csv"})
-        assert answer.status == 200, answer
-        return time.monotonic()
-
-    with ThreadPoolExecutor(11) as pool:
-        many = [pool.submit(listed, one.api_key, f"m{n}") for n in range(10)]
-        single = pool.submit(listed, one.other_key, "single")
-        ends = sorted(each.result() for each in many)
-        assert single.result() < ends[0]
+    with contextlib.ExitStack() as stack:
+        links = [stack.enter_context(contextlib.closing(Dialed(*split(one.node.http),
+                                                               timeout=DEADLINE)))
+                 for _ in range(11)]
+        # Otherwise, on a busy machine, the first import can end before the last one is sent.
+        one.node.pause()
+        try:
+            for number, link in enumerate(links):
+                key = one.other_key if link is links[-1] else one.api_key
+                people = "email\n" + "".join(f"m{number}.{n}@example.org\n" for n in range(20_000))
+                link.request("POST", "/v1/import?stream=marketing", people,
+                             {"Authorization": f"Bearer {key}", "Content-Type": "text/csv"})
+        finally:
+            one.node.signal(signal.SIGCONT)
+        first, _, _ = select.select([link.sock for link in links], [], [], DEADLINE)
+        assert [link.getresponse().status for link in links] == [200] * 11
+        assert links[-1].sock in first
