@@ -116,6 +116,8 @@ def test_purge_with_faults(fresh: Callable[..., Cluster], tmp_path: Path, record
     assert stored_rows(away, "gone").keys() >= {
         "marks", "index", "registers", "evidence", "history", "feed", "counts", "events"}
     hashes = [key[8:24] for key in table(first, b"marks") if key[:8] == tenant_id("gone")][:100]
+    # The name of a new tag arrives with the counts, which `settle` does not wait for.
+    eventually(lambda: all("spring" in str(export(node, quiet)) for node in three.nodes), "the tag")
     exports = [export(node, quiet) for node in three.nodes]
     away.stop()
     shutil.copytree(away.data, tmp_path / "old")
