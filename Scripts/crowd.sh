@@ -3,7 +3,7 @@
 #
 #   Scripts/crowd.sh [NODES [SECONDS [SEED]]] [PART...]      default: both sizes, 600 s, seed 1
 #
-# Prints the tables of the performance page; parts (Tests/Crowd/Entry) limit which. The modules are
+# Prints the tables of the membership page; parts (Tests/Crowd/Entry) limit which. The modules are
 # compiled a second time, optimised, into .build/crowd: the tests' debug build is twenty times
 # slower, and needs another target than a test.
 set -euo pipefail

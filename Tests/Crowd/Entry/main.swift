@@ -1,4 +1,4 @@
-// The tables of Docs/reference/performance.md: crowds of 100 and 1,000 nodes, by Quell's rules and
+// The tables of Docs/internals/membership.md: crowds of 100 and 1,000 nodes, by Quell's rules and
 // memberlist's; then relays in crowds of these sizes, and as many cache nodes.
 //
 //     crowd [NODES [SECONDS [SEED]]] [PART...]      default: both sizes, 600 s of rest each, seed 1
