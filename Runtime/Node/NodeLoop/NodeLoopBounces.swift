@@ -63,7 +63,7 @@ extension NodeLoop {
         for (other, mark) in records {
             guard let mark else { return nil }
             let past: RecordPast = try view.past(of: other)
-            if other == key { own = mark } else { bounces += mark.suppressions.map(\.dated) }
+            if other == key { own = mark } else { bounces += mark.suppressions.map(\.datedBounce) }
             bounces += past.suppressions.map(\.suppression).filter { !mark.covers($0.dot) }
             guard !mark.covered.isEmpty else { continue }
             let times: [UInt64] = past.proofs.map(\.millis) + past.suppressions.map(\.liftedMillis)
@@ -74,21 +74,5 @@ extension NodeLoop {
             }
         }
         return BounceHistory(record: own, past: bounces, consentMillis: consentTimes.max())
-    }
-}
-
-extension SuppressingDot {
-    /// The soft bounce with an expiry, from which `SoftBounceRule` derives its day.
-    ///
-    /// The bounce that reached the count was stored without one, so the time of its write is used.
-    fileprivate var dated: SuppressingDot {
-        guard expiresSeconds == 0 else { return self }
-        return SuppressingDot(
-            dot: dot,
-            time: time,
-            source: source,
-            evidence: evidence,
-            expiresSeconds: time.wallMillis / 1_000 + (Reason.softBounce.defaultLifeSeconds ?? 0)
-        )
     }
 }

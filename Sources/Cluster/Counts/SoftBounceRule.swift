@@ -115,4 +115,18 @@ extension SuppressingDot {
     ///
     /// Domain tags are odd. An import that repeats a report leaves its ID there, which is even.
     public var hasDomainTag: Bool { source.isReport && evidence & 1 == 1 }
+
+    /// The soft bounce with an expiry, from which `SoftBounceRule` derives its day.
+    ///
+    /// The bounce that reached the count was stored without one, so the time of its write is used.
+    package var datedBounce: SuppressingDot {
+        guard expiresSeconds == 0 else { return self }
+        return SuppressingDot(
+            dot: dot,
+            time: time,
+            source: source,
+            evidence: evidence,
+            expiresSeconds: time.wallMillis / 1_000 + (Reason.softBounce.defaultLifeSeconds ?? 0)
+        )
+    }
 }
