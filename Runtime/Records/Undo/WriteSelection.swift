@@ -28,11 +28,9 @@ extension WriteSelection {
         let mayHideWrites: Bool = active.contains { $0.repeatsSinceMillis > 0 }
         guard active.contains(where: isSelected) || mayHideWrites else { return .unrelated }
         let past: RecordPast = try worker.view.past(of: key)
-        let writes: [SuppressingDot] =
-            active
-            + past.suppressions.map(\.suppression).filter {
-                !record.covers($0.dot) && $0.isLive(atSeconds: seconds)
-            }
+        let earlier: [SuppressingDot] = past.suppressions.map(\.suppression)
+            .filter { $0.isLive(atSeconds: seconds) }
+        let writes: [SuppressingDot] = active + earlier.filter { !record.covers($0.dot) }
         guard writes.contains(where: isSelected) else { return .unrelated }
         let undone: UndoneImports = worker.catalog.undoneImports(of: key.person.tenant)
         // The history keeps every import only if it keeps its write time.
@@ -40,12 +38,15 @@ extension WriteSelection {
             one.keepsWriteTime && undone.contains(one.writes[0], of: one.dot.origin)
         }
         guard writes.allSatisfy({ isSelected($0) || isUndone($0) }) else { return .keep }
-        // Erasure, retention or an absence may have left gaps in the history of repeats.
+        // Erasure, retention or an absence may have left gaps in the history of repeats. The first
+        // write shows that the history reaches back far enough, even if a consent has removed it.
         let isComplete: Bool = active.allSatisfy { one in
-            one.repeatsSinceMillis == 0
+            let known: [SuppressingDot] =
+                writes + earlier.filter { $0.dot.origin == one.dot.origin }
+            return one.repeatsSinceMillis == 0
                 || past.suppressions.count < PastSuppression.perRecordCount
                     && past.wholeSinceMillis ?? .max <= one.repeatsSinceMillis
-                    && writes.contains { $0.writtenMillis == one.repeatsSinceMillis }
+                    && known.contains { $0.writtenMillis == one.repeatsSinceMillis }
         }
         return isComplete ? .remove : .keep
     }

@@ -104,6 +104,24 @@ def test_undo_removes_the_clicks_of_one_campaign(three):
     eventually(lambda: [api.decision(one) for one in people] == ["allow"] + ["deny"] * 3, "undone")
 
 
+@pytest.mark.parametrize("between", ["nothing", "another-tag", "another-tag-erased"])
+def test_undo_removes_a_repeat_whose_first_click_was_taken_back(three, between):
+    """The page's undo button removes only the first click. Another campaign's click must stay."""
+    reader, api = address(), Api(three.node)
+    link = links(three.node, [reader], between)[0]
+    button = Page(visit(three.node, "POST", link["token"], "confirm=1", FORM).text).form("undo")
+    if between != "nothing":
+        press(three.node, links(three.node, [reader], "meant")[0])
+    press(three.node, link)
+    if between == "another-tag-erased":
+        run(three, "erase", reader)
+    submit(three.node, button, f"/u/{link['token']}")
+    assert api.decision(reader) == "deny"
+    undone = api.ok("POST", "/v1/undo", {"tag": between, **EVER, "apply": True})
+    assert (undone["opt_outs"], api.decision(reader)) == (
+        (1, "allow") if between == "nothing" else (0, "deny"))
+
+
 def test_a_click_on_all_mail_counts_once(three):
     """It writes two records; both keep the tag, so that an undo by tag removes both."""
     reader, api = address(), Api(three.node)
