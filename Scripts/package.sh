@@ -112,12 +112,11 @@ cp -R "$root/usr/bin" "$root/usr/lib" "$root/usr/share" "$folder/"
 mv "$folder/share/doc/quell" "$folder/doc"
 rmdir "$folder/share/doc"
 mv "$folder/share/zsh/vendor-completions" "$folder/share/zsh/site-functions"
-# Projects keep the tsconfig.json defaults of this version, which earlier tarballs contained.
-/usr/bin/esbuild --version >"$folder/lib/quell/javascript/defaults"
-if [[ ! -f $folder/lib/quell/javascript/esbuild ]]; then
-    cp -L /usr/bin/esbuild "$folder/lib/quell/javascript/"
-    cp /usr/share/doc/esbuild/copyright "$folder/lib/quell/javascript/LICENSE.esbuild"
-fi
+# Earlier tarballs contained this esbuild, and some projects still need it (Esbuild.swift).
+javascript=$folder/lib/quell/javascript
+install -D /usr/bin/esbuild "$javascript/system/esbuild"
+cp /usr/share/doc/esbuild/copyright "$javascript/system/LICENSE.esbuild"
+[[ -f $javascript/esbuild ]] || ln -s system/esbuild "$javascript/esbuild"
 bundle . "$everywhere" "$folder/lib/quell" "$folder/doc"
 # Debian's shared Expat needs glibc 2.36, so the same code is linked again without that need.
 clang -O2 -fPIC -shared -s -o "$folder/lib/quell/libexpat.so.1" Scripts/expat_random.c \

@@ -2,23 +2,27 @@
 //
 // Version 0.18 changed what a tsconfig.json means if it leaves settings out: decorators became the
 // standard ones, and class fields began to follow `target`. Where projects were built with 0.17,
-// later versions therefore get the earlier defaults, with the project's own file on top.
+// later versions therefore get the earlier defaults, with the project's own file on top. That
+// works for one tsconfig.json, so a project with several is still bundled by 0.17.
 
 import CommandSupport
 import Foundation
 
 /// The esbuild program, for one entry file.
 struct Esbuild {
-    private let program: String
+    private var program: String
     private let folder: String
     private let entry: String
     private let keepsEarlierDefaults: Bool
+    /// The system's esbuild; nil if there is none, or if QUELL_ESBUILD has chosen the program.
+    private let fallback: String?
 
     /// Takes QUELL_ESBUILD, else the program that ships with Quell, else the one in PATH.
     init(for entry: String, in folder: String) throws(Failure) {
         let variables: [String: String] = ProcessInfo.processInfo.environment
         let path: [String] = (variables["PATH"] ?? "").split(separator: ":").map(String.init)
-        let places: [String] = [try Bundler.shippedFolder()].compactMap { $0 } + path
+        let shipped: [String] = [try Bundler.shippedFolder()].compactMap { $0 }
+        let places: [String] = shipped + path
         let chosen: String? = variables["QUELL_ESBUILD"].map(Self.absolute)
         let candidates: [String] = chosen.map { [$0] } ?? places.map { $0 + "/esbuild" }
         guard let found = candidates.first(where: FileManager.default.isExecutableFile) else {
@@ -30,18 +34,14 @@ struct Esbuild {
             )
         }
         (program, self.folder, self.entry) = (found, folder, entry)
-        keepsEarlierDefaults = Self.hasEarlierDefaults(Self.systemVersion(in: places) ?? "0.17")
-    }
-
-    /// The version that release 0.6.0 used: the one that a tarball records, else the one in PATH.
-    private static func systemVersion(in places: [String]) -> String? {
-        let shipped: String? = try? Bundler.shippedFolder()
-        if let shipped, let text = FileManager.default.contents(atPath: shipped + "/defaults") {
-            return String(decoding: text, as: UTF8.self)
-        }
-        return places.dropFirst(shipped == nil ? 0 : 1).map { $0 + "/esbuild" }
+        // Release 0.6.0 used this one. A tarball has a copy from the system that built it.
+        let system: String? = (shipped.map { $0 + "/system" } + path).map { $0 + "/esbuild" }
             .first(where: FileManager.default.isExecutableFile)
-            .flatMap { try? Toolchain.execute($0, ["--version"], withErrors: false, in: ".") }?.1
+        let version: String? = system.flatMap {
+            try? Toolchain.execute($0, ["--version"], withErrors: false, in: ".").1
+        }
+        keepsEarlierDefaults = Self.hasEarlierDefaults(version ?? "0.17")
+        fallback = chosen == nil ? system : nil
     }
 
     private static func hasEarlierDefaults(_ version: String) -> Bool {
@@ -79,6 +79,11 @@ struct Esbuild {
             if warns { note("\(folder)/\(entry): imports code with another tsconfig.json\(text)") }
         }
         let isCurrent: Bool = hasLegacyDecorators == false
+        if !isCurrent, let fallback {
+            var earlier: Esbuild = self
+            earlier.program = fallback
+            if let bundle = try? earlier.run(arguments, to: output) { return bundle }
+        }
         if let bundle = try? run(arguments, to: output),
             isCurrent || !Self.adds("__decoratorStart", to: bundle)
         {

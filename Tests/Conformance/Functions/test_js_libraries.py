@@ -255,7 +255,24 @@ def test_shared_code_keeps_its_own_tsconfig(tmp_path, esbuild):
     write(folder, {"fixtures/smoke.txt": "200 text/plain; charset=utf-8\n\nok"})
     done = quell("fn", "test", folder, env=esbuild)
     assert "smoke.txt\tpassed" in done.stdout, done
-    assert esbuild or "useDefineForClassFields" in done.stderr
+    done = quell("fn", "test", folder, env={"PATH": ""})
+    assert "smoke.txt\tpassed" in done.stdout and "useDefineForClassFields" in done.stderr, done
+
+
+@pytest.mark.parametrize("decorator", ["", "@noted"])
+def test_shared_code_keeps_its_class_fields(tmp_path, esbuild, decorator):
+    """Under esbuild 0.17, `target` has no effect on them, and each tsconfig.json applies."""
+    for name, options in ("a", {"target": "es2020"}), ("b", {"useDefineForClassFields": False}):
+        write(tmp_path / name, {"tsconfig.json": {"compilerOptions": options}, "index.ts": f"""
+            class Base {{ constructor() {{ this.field = 1; }} }}
+            function noted() {{}}
+            class A extends Base {{ field: number; {decorator} get() {{}} }}
+            export default new A().field;"""})
+    folder = project(tmp_path, "fields", """import a from "../../a"; import b from "../../b";
+        export default { fetch: () => Response.json([a, b]) };""")
+    write(folder, {"fixtures/smoke.txt": "200 application/json\n\n[null,1]"})
+    done = quell("fn", "test", folder, env=esbuild)
+    assert "smoke.txt\tpassed" in done.stdout, done
 
 
 @needs_shipped_esbuild
