@@ -354,6 +354,31 @@ def test_broken_states(site, full, figure):
     site.succeeds(1, "repair", "--deep")
 
 
+def test_an_edge_machine_needs_only_a_view_key(site):
+    site.build()
+    site.recovers()
+    view, staff = (
+        site.run([1], "key", "add", *words, "--tenant", "acme", "--scopes", "view").stdout.strip()
+        for words in (["edge"], ["staff", "--tenant-only"]))
+
+    def doctor(n, key, *flags):
+        return quell("doctor", *flags, env={
+            "QUELL_ADMIN_URL": f"127.0.0.1:{site.port(n, 1)}", "QUELL_ADMIN_KEY": key})
+
+    if "of the disk" in site.last.stdout:
+        pytest.skip("this machine's disk is nearly full, so no node is healthy")
+    for n in 4, 5:
+        # The key and the voters' reports reach an edge node later.
+        eventually(lambda n=n: (done := doctor(n, view, "--edge")).returncode == 0
+                   and f"n{n} is ready" in done.stdout, "a healthy node", every=0.4)
+        assert doctor(n, view).returncode != 0
+        assert doctor(n, staff, "--edge").returncode == 2
+    for n in 1, 2, 3:
+        site.kill(n)
+    for n in 4, 5:
+        eventually(lambda n=n: doctor(n, view, "--edge").returncode == 1, "the outage", every=0.4)
+
+
 def test_an_incomplete_change_of_voters_is_not_safe(site):
     """n3 stops before it has caught up, so n2 cannot stand in for n1 yet."""
     site.init(1)

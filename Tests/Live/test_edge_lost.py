@@ -53,7 +53,7 @@ def is_accepted(node, key):
 
 
 def doctor(node, key):
-    return json.loads(quell("doctor", "--json", env=admin(node, key)).stdout)["findings"]
+    return json.loads(quell("doctor", "--edge", "--json", env=admin(node, key)).stdout)["findings"]
 
 
 def test_an_edge_machine_is_lost(fresh, tmp_path):

@@ -45,6 +45,11 @@ struct Doctor: ParsableCommand {
     var config: String?
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
+    @Flag(
+        name: .long,
+        help: "Skip the checks that need a voter and an admin key, so that a `view` key is enough."
+    )
+    var edge: Bool = false
 
     func run() throws {
         var found: [Finding] = []
@@ -58,7 +63,7 @@ struct Doctor: ParsableCommand {
         }
         found += MachineCheck.variables() + MachineCheck.engine()
         var seen: Survey?
-        do { try ClusterCheck.examine(try nodes.get(), &seen, into: &found) } catch {
+        do { try ClusterCheck.examine(try nodes.get(), atEdge: edge, &seen, into: &found) } catch {
             guard let failure = error as? Failure else { throw error }
             found.append(.unseen("the cluster: \(failure.description)"))
         }
@@ -217,6 +222,7 @@ enum ClusterCheck {
     /// Adds findings as it goes, so that a failed call does not hide the earlier ones.
     static func examine(
         _ all: Endpoints,
+        atEdge: Bool,
         _ survey: inout Survey?,
         into found: inout [Finding]
     ) throws {
@@ -233,19 +239,27 @@ enum ClusterCheck {
         }
         let answering: [String] = seen.nodes.compactMap { seen.addresses[$0.nodeID] }
         found += answering.flatMap(CertificateCheck.findings)
-        guard seen.nodes.contains(where: { !$0.isCache }) else {
-            let text: String = "a cache node cannot compare zones and link URLs: query a voter"
-            return found.append(.unseen(text))
+        if !atEdge {
+            guard seen.nodes.contains(where: { !$0.isCache }) else {
+                let text: String = "a cache node cannot compare zones and link URLs: query a voter"
+                return found.append(.unseen(text))
+            }
+            let doors: Endpoints = Endpoints(addresses: answering, key: all.key, tenant: all.tenant)
+            found += try together(doors) + ExposureCheck.findings(doors)
+            found += EngineCheck.findings(doors)
         }
-        let doors: Endpoints = Endpoints(addresses: answering, key: all.key, tenant: all.tenant)
-        found += try together(doors) + ExposureCheck.findings(doors)
-        found += EngineCheck.findings(doors)
         let hasLoss: Bool = seen.notes.contains { $0.cause == "cache_lost" }
         if !hasLoss, found[before...].allSatisfy({ $0.kind == .note }) {
-            found.append(.good("all nodes are ready"))
+            found += atEdge ? seen.nodes.map(readiness) : [.good("all nodes are ready")]
         }
         // The preconditions have the same finding as a warning.
         found += seen.notes.filter { $0.cause != "grant_inactive" }.map { Finding($0) }
+    }
+
+    private static func readiness(_ node: NodeStatus) -> Finding {
+        node.isReady
+            ? .good("\(node.name) is ready")
+            : .bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")")
     }
 
     /// What the status of nodes before 0.4.0 shows; they report no findings.
@@ -254,7 +268,7 @@ enum ClusterCheck {
         var found: [Finding] = earlier.map { (node: NodeStatus) -> Finding in
             node.isReady
                 ? .unseen("\(node.name) runs an earlier release: run `quell doctor` there")
-                : .bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")")
+                : readiness(node)
         }
         for voter in seen.lostVoters where earlier.count == seen.nodes.count {
             found.append(.bad("voter \(voter.name) is \(voter.state): see `quell members`"))
