@@ -40,13 +40,15 @@ extension WriteSelection {
         guard writes.allSatisfy({ isSelected($0) || isUndone($0) }) else { return .keep }
         // Erasure, retention or an absence may have left gaps in the history of repeats. The first
         // write shows that the history reaches back far enough, even if a consent has removed it.
+        // But the row of a removed write is dated by its removal, so it can outlast an erasure.
+        let wasErased: Bool = try worker.view.mark(key.person.erasure) != Mark()
         let isComplete: Bool = active.allSatisfy { one in
-            let known: [SuppressingDot] =
-                writes + earlier.filter { $0.dot.origin == one.dot.origin }
+            let withRemoved: [SuppressingDot] =
+                writes + earlier.filter { !wasErased && $0.dot.origin == one.dot.origin }
             return one.repeatsSinceMillis == 0
                 || past.suppressions.count < PastSuppression.perRecordCount
                     && past.wholeSinceMillis ?? .max <= one.repeatsSinceMillis
-                    && known.contains { $0.writtenMillis == one.repeatsSinceMillis }
+                    && withRemoved.contains { $0.writtenMillis == one.repeatsSinceMillis }
         }
         return isComplete ? .remove : .keep
     }
