@@ -3,7 +3,7 @@
 // Version 0.18 changed what a tsconfig.json means if it leaves settings out: decorators became the
 // standard ones, and class fields began to follow `target`. Where projects were built with 0.17,
 // later versions therefore get the earlier defaults, with the project's own file on top. That
-// works for one tsconfig.json, so a project with several is still bundled by 0.17.
+// works for one tsconfig.json, so a project with several is tried with 0.17 first.
 
 import CommandSupport
 import Foundation
@@ -34,7 +34,7 @@ struct Esbuild {
             )
         }
         (program, self.folder, self.entry) = (found, folder, entry)
-        // Release 0.6.0 used this one. A tarball has a copy from the system that built it.
+        // Release 0.6.0 used the system's esbuild. A tarball has that of the system that built it.
         let system: String? = (shipped.map { $0 + "/system" } + path).map { $0 + "/esbuild" }
             .first(where: FileManager.default.isExecutableFile)
         let version: String? = system.flatMap {
@@ -78,16 +78,20 @@ struct Esbuild {
         func warn(_ text: String) {
             if warns { note("\(folder)/\(entry): imports code with another tsconfig.json\(text)") }
         }
-        let isCurrent: Bool = hasLegacyDecorators == false
-        if !isCurrent, let fallback {
+        let wantsStandardDecorators: Bool = hasLegacyDecorators == false
+        if let fallback {
             var earlier: Esbuild = self
             earlier.program = fallback
-            if let bundle = try? earlier.run(arguments, to: output) { return bundle }
+            if let bundle = try? earlier.run(arguments, to: output),
+                !wantsStandardDecorators || !Self.adds("__decorateClass", to: bundle)
+            {
+                return bundle
+            }
         }
         if let bundle = try? run(arguments, to: output),
-            isCurrent || !Self.adds("__decoratorStart", to: bundle)
+            wantsStandardDecorators || !Self.adds("__decoratorStart", to: bundle)
         {
-            if !isCurrent {
+            if !wantsStandardDecorators {
                 warn("; class fields follow each `target` unless `useDefineForClassFields` is set")
             }
             return bundle

@@ -259,8 +259,9 @@ def test_shared_code_keeps_its_own_tsconfig(tmp_path, esbuild):
     assert "smoke.txt\tpassed" in done.stdout and "useDefineForClassFields" in done.stderr, done
 
 
-@pytest.mark.parametrize("decorator", ["", "@noted"])
-def test_shared_code_keeps_its_class_fields(tmp_path, esbuild, decorator):
+@pytest.mark.parametrize("decorator, own", [
+    ("", {}), ("@noted", {}), ("", {"experimentalDecorators": False})])
+def test_shared_code_keeps_its_class_fields(tmp_path, esbuild, decorator, own):
     """Under esbuild 0.17, `target` has no effect on them, and each tsconfig.json applies."""
     for name, options in ("a", {"target": "es2020"}), ("b", {"useDefineForClassFields": False}):
         write(tmp_path / name, {"tsconfig.json": {"compilerOptions": options}, "index.ts": f"""
@@ -270,7 +271,8 @@ def test_shared_code_keeps_its_class_fields(tmp_path, esbuild, decorator):
             export default new A().field;"""})
     folder = project(tmp_path, "fields", """import a from "../../a"; import b from "../../b";
         export default { fetch: () => Response.json([a, b]) };""")
-    write(folder, {"fixtures/smoke.txt": "200 application/json\n\n[null,1]"})
+    write(folder, {"fixtures/smoke.txt": "200 application/json\n\n[null,1]",
+                   "tsconfig.json": {"compilerOptions": own}})
     done = quell("fn", "test", folder, env=esbuild)
     assert "smoke.txt\tpassed" in done.stdout, done
 
