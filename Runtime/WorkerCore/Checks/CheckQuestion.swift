@@ -46,7 +46,7 @@ package struct CheckQuestion {
 
     /// Takes the query string over; nil is a malformed one.
     ///
-    /// On the admin listener, the query also names the tenant, which is no misspelled topic.
+    /// On the admin listener, `tenant` is a valid parameter, and not a misspelling of `topic`.
     package init(_ fields: QueryFields?, namesTenant: Bool = false) throws {
         guard let fields else {
             throw Refused(.badRequest, "The query is malformed; write a percent sign as %25.")

@@ -5,6 +5,7 @@
 // The node that writes a bounce counts the distinct UTC days on which the recipient bounced. It
 // derives each day from the bounce's expiry, which is 14 days after the event, so a redelivered
 // report adds no day. The label of a bounce that was reported late corrects its expiry for this.
+// A permanent bounce in another stream has no expiry, so the day of its latest write counts.
 // Bounces that the node does not know only delay the lasting suppression.
 
 public import Suppression
