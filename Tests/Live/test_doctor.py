@@ -373,6 +373,7 @@ def test_an_edge_machine_needs_only_a_view_key(site):
                    and f"n{n} is ready" in done.stdout, "a healthy node", every=0.4)
         assert doctor(n, view).returncode != 0
         assert doctor(n, staff, "--edge").returncode == 2
+    assert "unseen\tn1 is a voter" in doctor(1, view, "--edge").stdout
     for n in 1, 2, 3:
         site.kill(n)
     for n in 4, 5:

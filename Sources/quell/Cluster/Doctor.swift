@@ -239,7 +239,14 @@ enum ClusterCheck {
         }
         let answering: [String] = seen.nodes.compactMap { seen.addresses[$0.nodeID] }
         found += answering.flatMap(CertificateCheck.findings)
-        if !atEdge {
+        if atEdge {
+            if found[before...].allSatisfy({ $0.kind != .bad }) {
+                found += seen.nodes.map(readiness)
+            }
+            for node in seen.nodes where node.role == "voter" {
+                found.append(.unseen("\(node.name) is a voter: omit --edge, or query an edge node"))
+            }
+        } else {
             guard seen.nodes.contains(where: { !$0.isCache }) else {
                 let text: String = "a cache node cannot compare zones and link URLs: query a voter"
                 return found.append(.unseen(text))
@@ -249,8 +256,8 @@ enum ClusterCheck {
             found += EngineCheck.findings(doors)
         }
         let hasLoss: Bool = seen.notes.contains { $0.cause == "cache_lost" }
-        if !hasLoss, found[before...].allSatisfy({ $0.kind == .note }) {
-            found += atEdge ? seen.nodes.map(readiness) : [.good("all nodes are ready")]
+        if !atEdge, !hasLoss, found[before...].allSatisfy({ $0.kind == .note }) {
+            found.append(.good("all nodes are ready"))
         }
         // The preconditions have the same finding as a warning.
         found += seen.notes.filter { $0.cause != "grant_inactive" }.map { Finding($0) }
