@@ -106,6 +106,12 @@ struct Esbuild {
         guard Self.adds("__decorateClass", to: bundle), hasLegacyDecorators != true else {
             return nil
         }
+        // A current esbuild honours the setting, so another tsconfig.json has asked for them.
+        if hasLegacyDecorators == false, let version = try? execute(["--version"]),
+            !Self.hasEarlierDefaults(version)
+        {
+            return nil
+        }
         return "\(entry): decorators were compiled in TypeScript's legacy form; "
             + (hasLegacyDecorators == nil
                 ? "set `experimentalDecorators` in tsconfig.json, to false for standard ones"

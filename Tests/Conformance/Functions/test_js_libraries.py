@@ -278,6 +278,17 @@ def test_shared_code_keeps_its_class_fields(tmp_path, esbuild, decorator, own):
 
 
 @needs_shipped_esbuild
+def test_shared_code_may_ask_for_legacy_decorators(tmp_path):
+    write(tmp_path / "shared", {
+        "tsconfig.json": {"compilerOptions": {"experimentalDecorators": True}},
+        "index.ts": "function noted() {} class A { @noted get() {} }"})
+    folder = write(project(tmp_path, "mixed", 'import "../../shared";' + OK), {
+        "tsconfig.json": {"compilerOptions": {"experimentalDecorators": False}}})
+    done = quell("fn", "test", folder)
+    assert (done.returncode, done.stderr) == (0, ""), done
+
+
+@needs_shipped_esbuild
 def test_a_system_with_a_current_esbuild_keeps_standard_decorators(tmp_path):
     folder = project(tmp_path, "standard", """
         const fixed = (method: any, context: any) => () => 1;
