@@ -372,7 +372,8 @@ def test_an_edge_machine_needs_only_a_view_key(site):
         eventually(lambda n=n: (done := doctor(n, view, "--edge")).returncode == 0
                    and f"n{n} is ready" in done.stdout, "a healthy node", every=0.4)
         assert doctor(n, view).returncode != 0
-        assert doctor(n, staff, "--edge").returncode == 2
+        refused = doctor(n, staff, "--edge")
+        assert refused.returncode == 2 and "use an active `view` key" in refused.stdout, refused
     assert "unseen\tn1 is a voter" in doctor(1, view, "--edge").stdout
     for n in 1, 2, 3:
         site.kill(n)

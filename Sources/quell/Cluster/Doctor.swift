@@ -65,7 +65,12 @@ struct Doctor: ParsableCommand {
         var seen: Survey?
         do { try ClusterCheck.examine(try nodes.get(), atEdge: edge, &seen, into: &found) } catch {
             guard let failure = error as? Failure else { throw error }
-            found.append(.unseen("the cluster: \(failure.description)"))
+            // The node's own text asks for an admin key, which does not belong on an edge machine.
+            let text: String =
+                edge && failure.code == .notPermitted
+                ? "the node refuses the key: use an active `view` key that is not tenant-only"
+                : "the cluster: \(failure.description)"
+            found.append(.unseen(text))
         }
         let dev: ClusterFile? = target.devCluster
         found = found.map { $0.adapted(to: dev) }
