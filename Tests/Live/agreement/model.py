@@ -69,6 +69,8 @@ class Model:
         self.soft_bounce_days = defaultdict(set)
         self.made_permanent = set()
         self.ever_permanent = set()
+        self.ever_removed = set()  # the records that a write may have been removed from
+        self.removed_long_ago = set()  # the same, before the days were skipped
         self.erased = set()
         self.named = set()  # the addresses that a tenant with that option stores
         self.times_imported = Counter()
@@ -168,6 +170,8 @@ class Model:
 
     def remove(self, record, is_removed=lambda number, source: True):
         """Removes the writes that the function selects."""
+        if any(is_removed(*write) for write in self.writes[record].items()):
+            self.ever_removed.add(record)
         self.writes[record] = {number: source for number, source in self.writes[record].items()
                                if not is_removed(number, source)}
         if not self.writes[record]:
@@ -182,6 +186,7 @@ class Model:
             if times <= UNDOABLE_IMPORTS:
                 self.remove(record, lambda _, source: source == import_id)
             elif import_id in self.writes[record].values():
+                self.ever_removed.add(record)
                 self.writes[record] = {number: MAYBE_UNDONE if source == import_id else source
                                        for number, source in self.writes[record].items()}
                 self.add(*record, MAYBE_UNDONE, counted=False)  # an exception may end too
@@ -204,7 +209,14 @@ class Model:
                 self.exceptions[record, stream, topic] |= {
                     number for number in self.writes[record] if number <= seen}
 
+    def has_forgotten_removal(self, address, stream, topic):
+        """Whether retention may have deleted a removed suppression of this mail."""
+        return any(record.owner in (address, domain_of(address)) and record.covers(stream, topic)
+                   for record in self.removed_long_ago if record.reason in self.retention)
+
     def expire(self):
         """Lets every pause and temporary soft bounce run out."""
+        self.removed_long_ago = set(self.ever_removed)
         for record in filter(self.expires, self.records(*PEOPLE)):
             self.writes[record] = {}
+            self.removed_long_ago.add(record)  # A later consent still names the expired write.

@@ -331,6 +331,13 @@ def audit_at(tenant, nodes, sent):
     missed = denied & doubtful - violations
     if len(missed) <= unjudged:
         denied -= missed
+    if nodes == ["restored"]:
+        # Its history is complete only from the restore, so it cannot tell a suppression that
+        # retention deleted from one that it missed. It must judge every other message.
+        doubtful |= {message for message in sent.keys() - denied
+                     if tenant.model.has_forgotten_removal(*message[:3])}
+        certain = [message for message in sent if message not in doubtful]
+        unjudged, doubtful = run(certain)[1] if certain else 0, set()
     return (dict.fromkeys(violations, "violation") | {"unjudged": unjudged},
             dict.fromkeys(denied, "violation") | {"unjudged": min(unjudged, len(doubtful))})
 
