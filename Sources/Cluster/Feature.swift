@@ -1,7 +1,7 @@
 // The features that wait for `quell upgrade finalize`, each with the format that introduced it.
 //
-// Docs/operating/upgrade.md has the same table, and a test compares the two. Storage cannot import
-// this module, and checks the layouts of its own files.
+// Docs/reference/compatibility.md has the same table, and a test compares the two. Storage cannot
+// import this module, and checks the layouts of its own files.
 
 public import Suppression
 
