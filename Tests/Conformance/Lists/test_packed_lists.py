@@ -1,4 +1,4 @@
-"""Docs/sending/import.md: Excel workbooks, zip archives and files of hashes."""
+"""Docs/reference/import.md: Excel workbooks, zip archives and files of hashes."""
 
 import gzip
 import hashlib
