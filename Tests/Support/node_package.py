@@ -57,8 +57,9 @@ def install(folder: Path) -> Path:
 
 
 def documented(number: int) -> str:
-    """A program of Docs/sending/node.md."""
-    page = (ROOT / "Docs" / "sending" / "node.md").read_text()
+    """A program of the Node.js guide or, counting on, of its reference."""
+    page = "".join((ROOT / "Docs" / folder / "node.md").read_text()
+                   for folder in ("sending", "reference"))
     return re.findall(r"^```js\n(.*?)^```", page, re.M | re.S)[number]
 
 
