@@ -36,7 +36,8 @@ class Answer:
     """
 
     __slots__ = (
-        "_address", "_decision", "_reason", "_not_before", "_fresh_until", "_rule", "_is_outage")
+        "_address", "_decision", "_reason", "_not_before", "_fresh_until", "_rule", "_is_outage",
+        "_may_have_counted")
 
     def __init__(
             self, address: str, decision: str, reason: str = "",
@@ -46,6 +47,8 @@ class Answer:
         self._rule: Tuple[Optional[str], Optional[str]] = (None, None)
         # Whether mail may fail open. The client clears it if the request was rejected.
         self._is_outage = decision == "unknown"
+        # For `unknown`: whether a node may have allowed the message in a response that was lost.
+        self._may_have_counted = False
 
     @classmethod
     def allow(cls: Type[Kind], address: str, fresh_for: float = 60.0) -> Kind:

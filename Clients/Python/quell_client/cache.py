@@ -18,6 +18,7 @@ from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from .answers import boot_seconds
 from .connection import Broken
+from .dialing import Dialer
 from .tracking import KEY_BYTES, Tracking
 
 # For so long a proof counts: the longest that a node which stands still is believed.
@@ -136,7 +137,9 @@ class KeptAllows:
 
     async def _connect(self) -> Tracking:
         host, port, tls = next(self._nodes)
-        _, link = await asyncio.get_running_loop().create_connection(Tracking, host, port, ssl=tls)
+        made, _ = await Dialer(host, port).dial()
+        _, link = await asyncio.get_running_loop().create_connection(
+            Tracking, sock=made, ssl=tls, server_hostname=host if tls else None)
         self._link = link
         await link.begin(self._key)
         return link

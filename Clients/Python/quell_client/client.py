@@ -6,8 +6,8 @@ for example for a misspelled topic. The other calls raise `QuellError` for every
 there is nothing that a program could go on with.
 """
 
-import asyncio
 import json
+import math
 import os
 import ssl
 import time
@@ -25,14 +25,16 @@ from .answers import NO_LEASE, Answer, Answers, Kind, boot_seconds, document, re
 from .attributes import (
     ATTRIBUTES_COST, Attributes, ManyAttributes, Pairs, materialized_attributes, pairs)
 from .cache import Cache, Found, KeptAllows
+from .counting import new_message_id
+from .dialing import in_thread
 from .envelopes import has_encoded_word
 from .errors import QuellError
 from .feed import Change, Event, Feed
-from .nodes import (
-    IDLE_CONNECTIONS, Failure, Node, Nodes, Race, Request, first_usable, is_client_error, rest)
+from .nodes import IDLE_CONNECTIONS, Failure, Node, Nodes, Request, is_client_error
 from .outages import FailOpen, logger
 from .pool import Gate, Joiner
 from .prepared import Prepared, PreparedAnswers, read_prepared
+from .race import Race, first_usable
 from .results import (
     Consent, Document, Imported, Link, Preferences, Recipients, Suppression, read_consent,
     read_hashes, read_history, read_imported, read_links, read_preferences, read_recipients,
@@ -82,6 +84,16 @@ class Question(NamedTuple):
         own = [dict(self.each[index]) for index in indices] if self.each else None
         return {**self._asdict(), "each": None, "preview": self.preview or None,
                 "attributes": own or dict(self.attributes) or None}
+
+    def identified(self, addresses: List[str]) -> "Question":
+        """With a message ID for all attempts of one request, if it needs and can have one."""
+        if self.message or self.preview:
+            return self
+        return self._replace(message=new_message_id(list(map(mailbox, addresses))))
+
+    def uncounted(self) -> "Question":
+        """For messages that the campaign may have counted before."""
+        return self._replace(tag=None, uncounted_tag=self.tag) if self.tag else self
 
     def parts(
             self, addresses: List[str], attributes: Optional[ManyAttributes],
@@ -375,7 +387,8 @@ class AsyncClient:
         """A page of up to 1,000 suppressed recipients, for a tenant that stores addresses."""
         path = with_query("/v1/recipients", after=after, limit=limit, stream=stream, reason=reason)
         request = Request(path, method="GET")
-        return Awaited(self._have(self._reads, request, read_recipients, WRITE_PATIENCE))
+        return Awaited(self._have(
+            self._reads, request, read_recipients, WRITE_PATIENCE, is_repeatable=True))
 
     def import_list(
             self, source: Source, *, stream: Optional[str], topic: str = "*",
@@ -405,7 +418,7 @@ class AsyncClient:
         async def work() -> Imported:
             begun = await self._write(empty, read_imported)
             try:
-                return await asyncio.to_thread(send, self._nodes.order(), begun.id)
+                return await in_thread(partial(send, self._nodes.order(), begun.id))
             finally:
                 if self._kept:
                     self._kept.wrote()
@@ -491,17 +504,24 @@ class AsyncClient:
         return answers
 
     async def _prepare_within(
-            self, seconds: float, question: Question,
-            recipients: List[Recipient]) -> List[Prepared]:
+            self, seconds: float, question: Question, recipients: List[Recipient],
+            may_fail_open: bool = False) -> List[Prepared]:
         """One batch for a caller that may send on `unknown`, so a proxy's 403 raises too."""
         deadline = time.monotonic() + seconds
         async with self._reads.turn(deadline):
-            return await self._prepare_batch(question, recipients, deadline, is_strict=True)
+            return await self._prepare_batch(question, recipients, deadline, True, may_fail_open)
 
     async def _prepare_or_waive(
             self, seconds: float, question: Question,
             recipients: List[Recipient]) -> List[Prepared]:
-        ask = partial(self._prepare_batch, question, recipients, is_strict=True)
+        question = question.identified([address for address, _ in recipients])
+
+        async def ask(deadline: float, may_fail_open: bool) -> List[Prepared]:
+            nonlocal question
+            answers = await self._prepare_batch(question, recipients, deadline, True, may_fail_open)
+            if any(one.url or one._may_have_counted for one in answers):
+                question = question.uncounted()
+            return answers
         return await self._fail_open.prepare(question.stream, seconds, ask)
 
     async def _observe(self, label: observing.Label, addresses: List[str]) -> None:
@@ -515,8 +535,8 @@ class AsyncClient:
                            "mail.", label.stream, label.topic)
 
     async def _prepare_batch(
-            self, question: Question, recipients: List[Recipient],
-            deadline: float, is_strict: bool = False) -> List[Prepared]:
+            self, question: Question, recipients: List[Recipient], deadline: float,
+            is_strict: bool = False, may_fail_open: bool = False) -> List[Prepared]:
         addresses = [address for address, _ in recipients]
         refs = {index: ref for index, (_, ref) in enumerate(recipients) if ref is not None}
         # A mail library would decode such an address, and send to one that was not checked.
@@ -524,7 +544,7 @@ class AsyncClient:
                    enumerate(addresses) if is_sendable(address) and has_encoded_word(address)}
         answers = await self._decide(
             "/v1/prepare", Prepared, read_prepared, question, addresses, refs, refused, deadline,
-            is_strict)
+            is_strict, may_fail_open)
         self._fail_open.learn(question.stream, answers)
         return answers
 
@@ -532,27 +552,35 @@ class AsyncClient:
             self, path: str, kind: Type[Kind],
             read: Callable[[List[str], float, bytes], List[Kind]], question: Question,
             addresses: List[str], refs: Dict[int, str], answers: Dict[int, Kind],
-            deadline: float, is_strict: bool = False) -> List[Kind]:
+            deadline: float, is_strict: bool = False, may_fail_open: bool = False) -> List[Kind]:
         """Completes `answers`. Addresses that are `unknown` to one node go to the next one."""
         fresh_until, waiting = boot_seconds() + self._fresh_for, self._nodes.order()
         answers.update(
             (index, kind.deny(address, "invalid"))
             for index, address in enumerate(addresses) if not is_sendable(address))
         left = [index for index in range(len(addresses)) if index not in answers]
-        patience = self._patience(len(addresses))
+        question = question.identified([addresses[index] for index in left])
+        patience, seconds = self._patience(len(addresses)), self._deadline
         if is_strict:  # Every node must be asked before the caller sends without a decision.
-            patience = min(patience, (deadline - time.monotonic()) / (len(waiting) + 1))
+            seconds = deadline - time.monotonic()
+            patience = min(patience, seconds / (len(waiting) + 1))
+        repeat_after = seconds / 2 if question.message or question.preview else math.inf
+
+        def body_of(asked: Question, indices: List[int]) -> bytes:
+            return encoded(
+                **asked.members(indices), addresses=[mailbox(addresses[at]) for at in indices],
+                refs=[refs.get(index) for index in indices] if refs else None)
 
         def read_by_index(indices: List[int], body: bytes) -> Dict[int, Kind]:
             return dict(zip(indices, read([addresses[at] for at in indices], fresh_until, body)))
 
         # One node's `unknown` must not end the request to a slower node, which may know better.
-        with Race[Dict[int, Kind]](waiting, deadline, patience) as race:
+        with Race[Dict[int, Kind]](
+                waiting, deadline, patience, repeat_after, may_fail_open) as race:
             while left:
-                body = encoded(
-                    **question.members(left), addresses=[mailbox(addresses[at]) for at in left],
-                    refs=[refs.get(index) for index in left] if refs else None)
-                found = await race.next_usable(Request(path, body), partial(read_by_index, left))
+                uncounted = partial(body_of, question.uncounted(), left) if question.tag else None
+                request = Request(path, body_of(question, left), uncounted=uncounted)
+                found = await race.next_usable(request, partial(read_by_index, left))
                 if isinstance(found, Failure):
                     # Since 0.2.0, programs rely on a check with a revoked key being `unknown`.
                     is_unknown = kind is Answer and (
@@ -565,11 +593,14 @@ class AsyncClient:
                     for index in left:
                         answers.setdefault(index, kind.unknown(addresses[index], found.cause))
                         answers[index]._is_outage = found.is_outage
+                        answers[index]._may_have_counted = race.may_have_counted
                     break
                 answers.update((index, found[1][index]) for index in left)
                 left = [index for index in left if answers[index].is_unknown]
                 if left:
-                    rest(found[0])
+                    found[0].note_unknown()
+                else:
+                    found[0].note_decision(any(one.may_send for one in found[1].values()))
         return [answers[index] for index in range(len(addresses))]
 
     async def _check_lines(self, question: Question, lines: bytes, codes: bytes) -> compact.Codes:
@@ -592,7 +623,7 @@ class AsyncClient:
                     return compact.Codes(codes, found.cause if is_first else NO_LEASE)
                 codes, is_first = compact.merged(codes, found[1]), False
                 if compact.UNKNOWN in codes:
-                    rest(found[0])
+                    found[0].note_unknown()
         return compact.Codes(codes, NO_LEASE)
 
     async def _check_rows(
@@ -610,21 +641,25 @@ class AsyncClient:
 
     async def _read(
             self, request: Request, read: Callable[[bytes], Result], count: int = 1) -> Result:
-        return await self._have(self._reads, request, read, self._patience(count))
+        return await self._have(
+            self._reads, request, read, self._patience(count), is_repeatable=True)
 
     async def _write(self, request: Request, read: Callable[[bytes], Result]) -> Result:
         try:
-            return await self._have(self._writes, request, read, WRITE_PATIENCE)
+            return await self._have(self._writes, request, read, WRITE_PATIENCE,
+                                    is_repeatable=request.idempotency_key is not None)
         finally:
             if self._kept:
                 self._kept.wrote()
 
     async def _have(
             self, gate: Gate, request: Request, read: Callable[[bytes], Result],
-            patience: float, seconds: Optional[float] = None) -> Result:
+            patience: float, seconds: Optional[float] = None,
+            is_repeatable: bool = False) -> Result:
         deadline = time.monotonic() + (seconds or self._deadline)
         async with gate.turn(deadline):
-            found = await first_usable(self._nodes.order(), request, read, deadline, patience)
+            found = await first_usable(self._nodes.order(), request, read, deadline, patience,
+                                       self._deadline / 2 if is_repeatable else math.inf)
         if isinstance(found, Failure):
             raise QuellError(found, request.idempotency_key)
         return found[1]

@@ -8,9 +8,12 @@ connection, so an answer can never be taken for that to a later question.
 import asyncio
 import http.client
 import io
+import os
 import re
 import time
 from typing import NamedTuple, Optional, cast
+
+from .dialing import Address
 
 # Above the links of 10,000 addresses, the longest answer there is, many times over.
 ANSWER_BYTES = 64 << 20
@@ -107,16 +110,23 @@ class Connection(asyncio.Protocol):
 
     def __init__(self) -> None:
         self.is_open = False
-        self.idle_since = 0.0
-        self.loop: Optional[asyncio.AbstractEventLoop] = None
+        self.idle_since = self.opened_at = time.monotonic()
+        self.address: Optional[Address] = None
+        # Whether the last response was `unknown` or 503.
+        self.has_failed = False
+        self._owner = os.getpid(), asyncio.get_running_loop()
         self._transport: Optional[asyncio.Transport] = None
         self._reader = ReplyReader()
         self._waiter: Optional["asyncio.Future[Reply]"] = None
 
+    @property
+    def is_own(self) -> bool:
+        """False after a fork, and in a later event loop, such as the next `asyncio.run`."""
+        return self._owner == (os.getpid(), asyncio.get_running_loop())
+
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Called by the event loop."""
         self._transport, self.is_open = cast(asyncio.Transport, transport), True
-        self.loop = asyncio.get_running_loop()
 
     def data_received(self, data: bytes) -> None:
         """Called by the event loop."""

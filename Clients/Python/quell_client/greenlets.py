@@ -11,6 +11,7 @@ import asyncio
 import concurrent.futures
 import contextlib
 import functools
+import logging
 import selectors
 import sys
 from typing import Any, Callable, Coroutine, Generic, List, Tuple, TypeVar
@@ -22,6 +23,20 @@ def is_patched() -> bool:
     """Whether gevent has replaced this process's threads."""
     monkey = sys.modules.get("gevent.monkey")
     return bool(monkey and monkey.is_module_patched("threading"))
+
+
+@functools.lru_cache(maxsize=None)
+def warn_of_eventlet() -> None:
+    """Logs once in each process."""
+    logging.getLogger("quell_client").warning(
+        "Quell's client does not support eventlet: Django will refuse database queries with "
+        "SynchronousOnlyOperation. Use gevent, threads or processes instead.")
+
+
+def is_under_eventlet() -> bool:
+    """Whether eventlet has replaced this process's threads."""
+    patcher = sys.modules.get("eventlet.patcher")
+    return bool(patcher and patcher.is_monkey_patched("thread"))
 
 
 def original(module: str, name: str) -> Any:

@@ -1,22 +1,17 @@
-"""Several nodes as one: who is asked, who is asked next, and whose answer counts.
-
-Every node with a majority behind it gives the same answer, so the first usable one wins. The next
-node is asked as soon as one fails, and also when one is slow: a process that stands still takes
-connections and never answers. All of it ends at one deadline.
-"""
+"""The nodes, their idle connections, and the ways in which a request to one can fail."""
 
 import asyncio
 import http.client
 import itertools
 import json
+import math
 import ssl
 import time
 import urllib.parse
-from typing import (
-    Callable, Dict, Generic, List, Mapping, NamedTuple, Optional, Tuple, TypeVar, Union)
+from typing import Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
-from .answers import Unusable
 from .connection import Broken, Connection, Reply
+from .dialing import Address, Dialer
 
 # A node closes a connection after 30 s of silence; until shortly before it is used again.
 IDLE_SECONDS = 25.0
@@ -24,14 +19,17 @@ IDLE_SECONDS = 25.0
 IDLE_CONNECTIONS = 32
 # How long a node that failed or was slow is asked last.
 REST_SECONDS = 3.0
-
-Read = TypeVar("Read")
+# The least time between two renewals of a connection that has returned `unknown` or 503.
+RENEWAL_SECONDS = 1.0
+# For so long after mail has failed open, that limit applies to repeats too.
+OUTAGE_SECONDS = 5.0
 
 
 class Request(NamedTuple):
     """What is sent; the same bytes to each node, so that a repetition is known as one.
 
     `headers` add to or replace the usual ones. After the status `final`, no other node is asked.
+    `uncounted` makes the body for a request that a campaign may have counted already.
     """
 
     path: str
@@ -40,6 +38,7 @@ class Request(NamedTuple):
     method: str = "POST"
     headers: Mapping[str, str] = {}
     final: Optional[int] = None
+    uncounted: Optional[Callable[[], bytes]] = None
 
 
 class Node:
@@ -55,7 +54,9 @@ class Node:
         self.name = parts.netloc
         self.fields = {"Host": parts.netloc, "Authorization": f"Bearer {key}"}
         self._idle: List[Connection] = []
-        self.rests_until = 0.0
+        self.dialer = Dialer(self._host, self._port)
+        self._server_name = self._host if self._tls else None
+        self.rests_until = self.outage_until = self._renewed_at = -math.inf
 
     def connection(self, timeout: float) -> http.client.HTTPConnection:
         """One that blocks, for an upload."""
@@ -66,40 +67,82 @@ class Node:
 
     async def streams(self) -> Tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         """A connection outside the pool, for an answer without an end."""
-        return await asyncio.open_connection(self._host, self._port, ssl=self._tls)
+        made, _ = await self.dialer.dial()
+        return await asyncio.open_connection(
+            sock=made, ssl=self._tls, server_hostname=self._server_name)
 
     def head(self, method: str, path: str, headers: Mapping[str, str]) -> bytes:
         """The request line and the headers of a request."""
         lines = (f"{name}: {value}\r\n" for name, value in {**self.fields, **headers}.items())
         return f"{method} {self.path}{path} HTTP/1.1\r\n{''.join(lines)}\r\n".encode("ascii")
 
-    async def ask(self, request: Request) -> Reply:
-        """The node's answer, over a connection that is open already if there is one."""
+    async def ask(self, attempt: "Attempt", request: Callable[[], Request]) -> Reply:
+        """The node's response. Calls `request` each time that there is a connection to write to."""
+        idle = self._take_idle()
+        if idle and (attempt.is_repeat or (idle.has_failed and self._allow_renewal())):
+            attempt.is_renewal = True
+            if idle.has_failed:
+                idle.end()
+            else:
+                self._idle.append(idle)
+        elif idle:
+            attempt.is_reused, attempt.address = True, idle.address
+            try:
+                return await self._over(idle, attempt, request())
+            except Broken:  # The node had closed it, or has been started again since.
+                attempt.is_reused, attempt.is_renewal, attempt.address = False, True, None
+        made, attempt.address = await self.dialer.dial(attempt.deadline)
+        _, connection = await asyncio.get_running_loop().create_connection(
+            Connection, sock=made, ssl=self._tls, server_hostname=self._server_name)
+        connection.address = attempt.address
+        return await self._over(connection, attempt, request())
+
+    def rest(self) -> None:
+        """Others are asked before this node for a while."""
+        self.rests_until = time.monotonic() + REST_SECONDS
+
+    def note_outage(self, has_repeated: bool) -> None:
+        """Mail fails open, after an attempt on this node."""
+        self.outage_until = time.monotonic() + OUTAGE_SECONDS
+        if has_repeated:
+            self._renewed_at = time.monotonic()
+
+    def allow_repeat(self) -> bool:
+        """Whether a call that is about to fail open may connect again. It must then do so."""
+        return self._allow_renewal() or time.monotonic() >= self.outage_until
+
+    def close(self, opened_before: float = math.inf) -> None:
+        """Closes the idle connections."""
+        for connection in self._idle:
+            if connection.opened_at < opened_before and connection.is_own:
+                connection.end()
+        self._idle = [one for one in self._idle if one.opened_at >= opened_before]
+
+    def _allow_renewal(self) -> bool:
+        if time.monotonic() < self._renewed_at + RENEWAL_SECONDS:
+            return False
+        self._renewed_at = time.monotonic()
+        return True
+
+    def _take_idle(self) -> Optional[Connection]:
+        while self._idle:
+            connection = self._idle.pop()
+            if connection.is_own and connection.is_open:
+                if time.monotonic() - connection.idle_since <= IDLE_SECONDS:
+                    return connection
+                connection.end()
+        return None
+
+    async def _over(self, connection: Connection, attempt: "Attempt", request: Request) -> Reply:
         headers = dict(request.headers)
         if request.body:
             headers.setdefault("Content-Type", "application/json")
             headers["Content-Length"] = str(len(request.body))
         if request.idempotency_key is not None:
             headers["Idempotency-Key"] = request.idempotency_key
-        message = self.head(request.method, request.path, headers) + request.body
-        loop = asyncio.get_running_loop()
-        while self._idle:
-            connection = self._idle.pop()
-            if connection.loop is not loop:
-                continue  # That one has ended, as `asyncio.run` does, and nobody hears it.
-            if time.monotonic() - connection.idle_since > IDLE_SECONDS:
-                connection.end()
-            elif connection.is_open:
-                try:
-                    return await self._over(connection, message)
-                except Broken:
-                    continue  # The node had closed it, or has been started again since.
-        _, connection = await loop.create_connection(
-            Connection, self._host, self._port, ssl=self._tls)
-        return await self._over(connection, message)
-
-    async def _over(self, connection: Connection, message: bytes) -> Reply:
-        reply = await connection.ask(message)
+        attempt.connection, connection.has_failed = connection, False
+        reply = await connection.ask(
+            self.head(request.method, request.path, headers) + request.body)
         if connection.is_open:
             if len(self._idle) < IDLE_CONNECTIONS:
                 self._idle.append(connection)
@@ -107,10 +150,53 @@ class Node:
                 connection.end()
         return reply
 
-    def close(self) -> None:
-        """Ends the connections that wait."""
-        while self._idle:
-            self._idle.pop().end()
+
+class Attempt:
+    """One request to one node. A repeat always uses a new connection."""
+
+    def __init__(self, node: Node, deadline: float, is_repeat: bool) -> None:
+        self.node, self.start, self.deadline = node, time.monotonic(), deadline
+        self.is_repeat = is_repeat
+        self.address: Optional[Address] = None
+        self.connection: Optional[Connection] = None
+        # Whether the connection was idle before, and whether it is new in place of an idle one.
+        self.is_reused = self.is_renewal = False
+        self.failure: Optional[Failure] = None
+        # Whether the response was `unknown` or 503.
+        self.is_undecided = False
+
+    def note_decision(self, has_allow: bool) -> None:
+        """A node without a lease still denies, so a `deny` alone does not show that it is ready."""
+        if has_allow or self.is_repeat:
+            self.node.outage_until = -math.inf
+            if self.is_renewal:
+                self.node.close(opened_before=self.start)
+
+    def note_unknown(self) -> None:
+        """A balancer, or another address, may lead a new connection to a node that is ready."""
+        self.is_undecided = True
+        if self.connection:
+            self.connection.has_failed = True
+        self._avoid()
+
+    def note_failure(self, failure: "Failure") -> None:
+        """The attempt has ended without a usable response."""
+        self.failure = failure
+        if failure.status == 503:
+            self.note_unknown()
+        else:
+            self._avoid()
+
+    def note_silence(self) -> None:
+        """A firewall that has forgotten one idle connection has forgotten the others too."""
+        self._avoid()
+        if self.is_reused:
+            self.node.close(opened_before=self.start)
+
+    def _avoid(self) -> None:
+        self.node.rest()
+        if self.address:
+            self.node.dialer.avoid(self.address)
 
 
 class Failure(NamedTuple):
@@ -126,6 +212,11 @@ class Failure(NamedTuple):
     is_refusal: Optional[bool] = None
     is_outage: bool = True
 
+    @property
+    def is_unprocessed(self) -> bool:
+        """Whether the status shows that no node has acted on the request."""
+        return self.status is not None and (300 <= self.status < 500 or self.status == 503)
+
     @staticmethod
     def of_reply(status: int, body: bytes) -> "Failure":
         """What a response with an error status says."""
@@ -139,7 +230,8 @@ class Failure(NamedTuple):
         """What several nodes say, each cause once."""
         causes: Dict[str, List[str]] = {}
         for node, failure in failures:
-            causes.setdefault(failure.cause, []).append(node.name)
+            if node.name not in causes.setdefault(failure.cause, []):
+                causes[failure.cause].append(node.name)
         explained = [one for _, one in failures if one.is_refusal is not None]
         statuses = (one.status for one in [*explained, *(one for _, one in failures)])
         status = next((one for one in statuses if one is not None), None)
@@ -170,86 +262,9 @@ class Nodes:
             node.close()
 
 
-class Race(Generic[Read]):
-    """The requests of one call. They keep running between two answers, until the block ends.
-
-    The next node is asked when one fails, or after `patience` seconds without an answer.
-    """
-
-    def __init__(self, waiting: List[Node], deadline: float, patience: float) -> None:
-        self._waiting, self._deadline, self._patience = waiting, deadline, patience
-        self._asked: Dict["asyncio.Task[Union[Read, Failure]]", Node] = {}
-        self._failures: List[Tuple[Node, Failure]] = []
-
-    def __enter__(self) -> "Race[Read]":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        # Whoever has not answered by now was slower than another one, or too slow.
-        for task, node in self._asked.items():
-            if task.cancel():
-                rest(node)
-
-    async def next_usable(self, request: Request,
-                          read: Callable[[bytes], Read]) -> Union[Tuple[Node, Read], Failure]:
-        """The next answer that can be read, which may belong to an earlier call's request."""
-        waiting, asked = self._waiting, self._asked
-        while waiting or asked:
-            left = self._deadline - time.monotonic()
-            if left <= 0:
-                break
-            if waiting:
-                node = waiting.pop(0)
-                asked[asyncio.ensure_future(attempt(node, request, read))] = node
-            done, _ = await asyncio.wait(
-                asked, timeout=min(left, self._patience) if waiting else left,
-                return_when=asyncio.FIRST_COMPLETED)
-            for task in done:
-                node, result = asked.pop(task), task.result()
-                if not isinstance(result, Failure):
-                    return node, result
-                if result.is_refusal and result.status == request.final:
-                    return Failure.of([(node, result)])
-                rest(node)
-                self._failures.append((node, result))
-        late = [(node, Failure("no answer in time")) for node in asked.values()]
-        return Failure.of(self._failures + late)
-
-
-async def first_usable(
-        waiting: List[Node], request: Request, read: Callable[[bytes], Read], deadline: float,
-        patience: float) -> Union[Tuple[Node, Read], Failure]:
-    """The first answer that can be read; takes those that were asked out of `waiting`."""
-    with Race[Read](waiting, deadline, patience) as race:
-        return await race.next_usable(request, read)
-
-
 def is_client_error(status: int) -> bool:
     """Whether an HTTP status means that the same request would fail again."""
     return 400 <= status < 500 and status not in (408, 429)
-
-
-def rest(node: Node) -> None:
-    """Others are asked before this node for a while."""
-    node.rests_until = time.monotonic() + REST_SECONDS
-
-
-async def attempt(
-        node: Node, request: Request, read: Callable[[bytes], Read]) -> Union[Read, Failure]:
-    """What one node answers; every fault is a value, as others may still answer."""
-    try:
-        reply = await node.ask(request)
-        if reply.status != 200:
-            return Failure.of_reply(reply.status, reply.body)
-        if request.headers.get("Accept", reply.media_type) != reply.media_type:
-            return Failure("the answer has another media type; the node may be older than 0.3.0")
-        return read(reply.body)
-    except (Broken, Unusable) as error:
-        return Failure(str(error))
-    except OSError as error:
-        return Failure(error.strerror or type(error).__name__)
-    except UnicodeError:
-        return Failure("invalid host name")
 
 
 def detail(body: bytes) -> str:

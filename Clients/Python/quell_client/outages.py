@@ -36,8 +36,8 @@ class FailOpen:
             self._answered_at = time.monotonic()
 
     async def prepare(self, stream: str, seconds: float,
-                      ask: Callable[[float], Awaitable[List[Prepared]]]) -> List[Prepared]:
-        """`ask` takes a deadline, and raises if the request is refused."""
+                      ask: Callable[[float, bool], Awaitable[List[Prepared]]]) -> List[Prepared]:
+        """`ask` takes a deadline and whether the mail may fail open. It raises if it is refused."""
         if not may_fail_open(stream):
             raise ValueError(f"`fail_open_after` is for transactional streams, not `{stream}`")
         if isinstance(seconds, bool) or not 0 < seconds < math.inf:
@@ -48,9 +48,10 @@ class FailOpen:
             since = max(start, self._answered_at)
             deadline = (since if self._failed_at > since else time.monotonic()) + seconds
             due = max(deadline, time.monotonic())
-            answers = await ask(deadline)
+            may_waive = stream not in self._marketing_streams
+            answers = await ask(deadline, may_waive)
             if time.monotonic() > due + LATE_SECONDS and any(one._is_outage for one in answers):
-                again = await ask(time.monotonic() + seconds)
+                again = await ask(time.monotonic() + seconds, may_waive)
                 answers = [new if old._is_outage else old for old, new in zip(answers, again)]
             if any(one.is_unknown for one in answers):
                 self._failed_at = time.monotonic()

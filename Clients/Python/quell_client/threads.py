@@ -3,19 +3,23 @@
 All questions of a process run on one event loop in a thread of its own. So a connection never has
 two owners, the second node is asked while the first one is silent, and a deadline holds whatever a
 socket does. A process that was forked gets a loop and connections of its own at its first question.
+
+A signal handler can raise an exception anywhere in the caller's thread, or call the client itself.
+So the caller never holds a lock that the loop or another call needs.
 """
 
 import asyncio
 import contextlib
 import os
 import ssl
+import sys
 import threading
 import weakref
-from concurrent.futures import Future
+from concurrent.futures import CancelledError
 from datetime import datetime
 from typing import (
-    Awaitable, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, TypeVar,
-    Union)
+    Any, Awaitable, Callable, Coroutine, Dict, Generic, Iterable, Iterator, List, Mapping, Optional,
+    Sequence, TypeVar, Union)
 
 from . import greenlets
 from .addresses import checked_refs, listed
@@ -32,27 +36,76 @@ from .uploads import Source, materialized
 Result = TypeVar("Result")
 
 
+class Call(Generic[Result]):
+    """As the result of `asyncio.run_coroutine_threadsafe`, whose lock both threads take."""
+
+    def __init__(self, work: Callable[[], Coroutine[Any, Any, Result]],
+                 loop: asyncio.AbstractEventLoop) -> None:
+        self._loop, self._pending, self._has_ended = loop, threading.Lock(), False
+        self._error: Optional[BaseException] = None
+        self._pending.acquire()
+        loop.call_soon_threadsafe(self._start, work)
+
+    def result(self) -> Result:
+        """Waits for the work."""
+        self._pending.acquire()
+        if self._error is not None:
+            raise self._error
+        return self._result
+
+    def cancel(self) -> None:
+        """Stops the work if it is unfinished."""
+        if not self._has_ended:
+            with contextlib.suppress(RuntimeError):  # The client has been closed.
+                self._loop.call_soon_threadsafe(lambda: self._has_ended or self._task.cancel())
+
+    def _start(self, work: Callable[[], Coroutine[Any, Any, Result]]) -> None:
+        self._task = self._loop.create_task(work())
+        self._task.add_done_callback(self._wake)
+
+    def _wake(self, task: "asyncio.Task[Result]") -> None:
+        self._error = CancelledError() if task.cancelled() else task.exception()
+        if self._error is None:
+            self._result = task.result()
+        # A task's finalizer would swallow a time limit's exception in the caller's thread.
+        del self._task
+        self._has_ended = True
+        self._pending.release()
+
+
 class Background:
     """An event loop in a thread, and the client that lives on it."""
 
     def __init__(self, client: AsyncClient) -> None:
         self.client, self._process = client, os.getpid()
-        # A question that is passed on before the end is noticed there; none comes after it.
-        self._lock, self._is_closed = threading.Lock(), False
-        self._thread: Union[threading.Thread, greenlets.NativeThread]
+        self._is_closed = self._is_stopped = False
+        self._thread: Union[threading.Thread, greenlets.NativeThread, None]
         self._loop: asyncio.AbstractEventLoop
         if greenlets.is_patched():
             self._loop, self._thread = greenlets.start_loop(self._serve)
-        else:
-            self._loop = asyncio.new_event_loop()
-            self._thread = threading.Thread(
-                target=self._serve, args=[self._loop], name="quell-client", daemon=True)
+            return
+        if greenlets.is_under_eventlet():
+            greenlets.warn_of_eventlet()
+        self._loop = asyncio.new_event_loop()
+        self._thread = threading.Thread(
+            target=self._serve, args=[self._loop], name="quell-client", daemon=True)
+        try:
             self._thread.start()
+        except RuntimeError:
+            if threading.main_thread().is_alive():
+                raise
+            # Python 3.12 starts no thread while it exits, so each caller runs the loop in turn.
+            self._thread, self._turn = None, threading.Lock()
 
     def _serve(self, loop: asyncio.AbstractEventLoop) -> None:
         loop.run_forever()
         loop.run_until_complete(self._finish())
         loop.close()
+
+    def _stop(self) -> None:
+        if not self._is_stopped:
+            self._is_stopped = True
+            self._loop.stop()
 
     async def _finish(self) -> None:
         """Whoever still waits for an answer hears that there will be none."""
@@ -66,16 +119,23 @@ class Background:
         """The result of a call on that loop."""
         async def work() -> Result:
             return await ask(self.client)
-        with self._lock:
-            if self._is_closed:
-                raise RuntimeError("this client is closed")
-            future: Union["Future[Result]", greenlets.Call[Result]] = (
-                greenlets.Call(work(), self._loop) if greenlets.is_patched()
-                else asyncio.run_coroutine_threadsafe(work(), self._loop))
+        # After the exit handlers, Python has stopped the loop's thread.
+        if self._is_closed or sys.is_finalizing():
+            raise RuntimeError("this client is closed")
+        if self._process != os.getpid():
+            raise RuntimeError("this feed was opened before a fork; open it again")
+        if self._thread is None:
+            with self._turn:
+                return self._loop.run_until_complete(work())
+        call: Union[Call[Result], greenlets.Call[Result]] = (
+            greenlets.Call(work(), self._loop) if greenlets.is_patched()
+            else Call(work, self._loop))
         try:
-            return future.result()
+            if self._is_closed:  # The loop may have stopped before it saw the call.
+                raise CancelledError()
+            return call.result()
         finally:
-            future.cancel()
+            call.cancel()
 
     def post(self, call: Callable[[], None]) -> None:
         """Has the loop make a call later, unless it has ended."""
@@ -85,13 +145,11 @@ class Background:
 
     def close(self) -> None:
         """Ends the loop; in a forked process there is none to end."""
-        if self._process != os.getpid():
+        if self._process != os.getpid() or sys.is_finalizing():
             return
-        with self._lock:
-            if not self._is_closed:
-                self._is_closed = True
-                self._loop.call_soon_threadsafe(self._loop.stop)
-        if threading.current_thread() is not self._thread:
+        self._is_closed = True
+        self.post(self._stop)
+        if self._thread and threading.current_thread() is not self._thread:
             self._thread.join()
 
 
@@ -124,7 +182,8 @@ class Client:
             made = Background(self._make())
             found = self._running.setdefault(os.getpid(), made)
             if found is made:
-                weakref.finalize(self, made.close)
+                # An exit handler may still send mail.
+                weakref.finalize(self, made.close).atexit = False
             else:
                 made.close()  # Another thread was quicker.
         return found

@@ -92,7 +92,7 @@ class Decider:
                 delivery.waive_check()
 
     def _ask(self, deliveries: List[Delivery], seconds: Optional[float],
-             asks_all: bool) -> List[Delivery]:
+             may_fail_open: bool) -> List[Delivery]:
         """One attempt, which returns undecided recipients. None fails open without being asked."""
         groups: Dict[Question, List[Delivery]] = {}
         for delivery in deliveries:
@@ -100,17 +100,18 @@ class Decider:
                 groups.setdefault(delivery.question, []).append(delivery)
         undecided: List[Delivery] = []
         for question, group in groups.items():
-            for delivery, prepared in zip(group, self._prepare(question, group, seconds)):
+            answers = self._prepare(question, group, seconds, may_fail_open)
+            for delivery, prepared in zip(group, answers):
                 delivery.record(prepared)
                 if prepared.person and not prepared.is_transactional:
                     self._note_marketing(question.stream)
             undecided += [one for one in group if one.is_undecided]
-            if undecided and not asks_all:
+            if undecided and not may_fail_open:
                 break
         return undecided
 
-    def _prepare(self, question: Question, group: List[Delivery],
-                 seconds: Optional[float]) -> Sequence[Prepared]:
+    def _prepare(self, question: Question, group: List[Delivery], seconds: Optional[float],
+                 may_fail_open: bool) -> Sequence[Prepared]:
         addresses, refs = [one.address for one in group], [one.ref for one in group]
         try:
             if seconds is None:
@@ -118,7 +119,7 @@ class Decider:
                     addresses, stream=question.stream, topic=question.topic, refs=refs,
                     message=question.message, tag=question.tag,
                     attributes=dict(question.attributes), uncounted_tag=question.uncounted_tag)
-            arguments = seconds, question, list(zip(addresses, refs))
+            arguments = seconds, question, list(zip(addresses, refs)), may_fail_open
             return self._client._background().run(lambda one: one._prepare_within(*arguments))
         except QuellError as error:
             raise RequestRefused(Failure(str(error), error.status)) from None

@@ -130,7 +130,7 @@ class Delivery:
         self.may_fail_open = question is None or (
             question.stream in open_streams and not state.choice.needs_link
             and state.status[address] != "postponed")
-        self._key = (address, question, self.ref)
+        self._key, self._may_have_counted = (address, question, self.ref), False
 
     @property
     def is_undecided(self) -> bool:
@@ -142,8 +142,8 @@ class Delivery:
         """Has the tag only until the first `allow`, so that a campaign counts that one alone."""
         question, progress = self.state.choice.question, self.state.progress
         assert question, "a skipped message is never undecided"
-        if self._key in progress.links:
-            question = question._replace(tag=None, uncounted_tag=question.tag)
+        if self._key in progress.links or self._may_have_counted:
+            question = question.uncounted()
         return question._replace(message=question.message or progress.cap_ids[self.address])
 
     @property
@@ -154,6 +154,7 @@ class Delivery:
     def record(self, prepared: Prepared) -> None:
         """Takes a new answer."""
         self.prepared, self.is_allowed = prepared, bool(prepared.url or prepared.may_send)
+        self._may_have_counted |= prepared._may_have_counted
         if self.is_allowed and not django_address(self.address):
             self.record(Prepared.deny(self.address, "invalid"))
         elif prepared.url:

@@ -3,11 +3,11 @@
 import json
 import threading
 import urllib.parse
-from typing import Any, Dict, Iterable, Mapping, NoReturn, Optional, Tuple
+from typing import Any, Callable, Dict, Iterable, Mapping, NoReturn, Optional, Tuple
 
 from ..client import AsyncClient
 from ..connection import Broken, Reply
-from ..nodes import Node, Request
+from ..nodes import Attempt, Node, Request
 from ..results import Document
 from ..threads import Client
 from .records import Records, Refusal
@@ -75,12 +75,12 @@ class FakeNode(Node):
         super().__init__("http://quell.invalid", "fake", None)
         self._fake = fake
 
-    async def ask(self, request: Request) -> Reply:
+    async def ask(self, attempt: Attempt, request: Callable[[], Request]) -> Reply:
         """The fake's response."""
         if self._fake.is_down:
             raise Broken("the fake is down")
         try:
-            status, response = 200, self._fake._respond(request)
+            status, response = 200, self._fake._respond(request())
         except Refusal as refusal:
             status, response = refusal.args[0], {"detail": refusal.args[1]}
         return Reply(status, json.dumps(response).encode(), True, "application/json")
