@@ -462,6 +462,61 @@ def test_another_delivery_backend(own, shop):
         """, people=[ann, stopped(own)]) == [["shop@example.com", [ann]]]
 
 
+WRAPPED = """
+    import copy, pickle
+    from django.core.mail.backends import base, smtp
+    from quell_client.django import EmailBackend
+    from unittest import mock
+    result = []
+
+    class ByHeaders(base.BaseEmailBackend):
+        def send_messages(self, messages):
+            one, built = messages[0], messages[0].message()
+            result.append([*built.get_all("To", []), *built.get_all("Cc", []), *one.bcc])
+            assert str([one.to, one.cc, one.bcc, one.extra_headers]).count("@example.org") == 1
+            return 1
+
+    class Logging(base.BaseEmailBackend):
+        def send_messages(self, messages):
+            messages[0].message()
+            inner = ByHeaders() if by_headers else smtp.EmailBackend()
+            return inner.send_messages([eval(passed)(messages[0])])
+
+    class Subclass(smtp.EmailBackend):
+        def send_messages(self, messages):
+            return (ByHeaders() if by_headers else super()).send_messages(messages)
+
+    def with_reply_to(message):
+        made = copy.copy(message)
+        made.extra_headers = {**message.extra_headers, "Reply-To": "help@example.com"}
+        return made
+
+    with mock.patch.object(base, "Own", eval(outer), create=True):
+        EmailBackend(delivery_backend=base.__name__ + ".Own", stream=stream).send_messages(
+            [mail.EmailMessage("Invoice", "x", **fields)])
+    """
+
+
+@pytest.mark.parametrize("stream", ["transactional", "marketing"])
+@pytest.mark.parametrize("outer, passed", [
+    ("Logging", "lambda one: one"), ("Logging", "lambda one: pickle.loads(pickle.dumps(one))"),
+    ("Logging", "with_reply_to"), ("Subclass", None)])
+def test_behind_a_wrapper_only_smtp_shows_the_other_recipients(own, shop, outer, passed, stream):
+    ann, bob, cy = (f"{name}@example.org" for name in ("ann", "bob", "cy"))
+    gone = stopped(own, stream="*", topic="*", reason="legal")
+    given = {"outer": outer, "passed": passed, "stream": stream,
+             "fields": {"to": [gone, ann], "cc": [bob], "bcc": [cy]}}
+    assert shop.run(WRAPPED, **given, by_headers=True) == [[ann], [bob], [cy]]
+    shop.run(WRAPPED, **given, by_headers=False)
+    shop.run(WRAPPED, **given | {"fields": {"bcc": [ann, bob]}}, by_headers=False)
+    assert shop.sink.recipients == [ann, bob, cy, ann, bob]
+    assert [(one["To"], one["Cc"]) for one in map(parsed, shop.sink.mails)] == [
+        *[(f"{gone}, {ann}", bob)] * 3, *[(None, None)] * 2]
+    # Django 5 builds a shallow copy's message from the original.
+    if passed == "with_reply_to" and shop.run("import django; result = django.VERSION[0]") > 5:
+        assert parsed(shop.sink.mails[0])["Reply-To"] == "help@example.com"
+
+
 def test_the_mailers_setting(own, site):
     def settings(sink):
         made = assigned(MAILERS)

@@ -85,12 +85,19 @@ def narrow(message: Any, addresses: List[str], shows_others: bool) -> None:
     message.recipients = functools.partial(envelope, message, sorted(unplaced))
 
 
-def show_only_own(made: Any) -> None:
-    """For a backend that may deliver to the headers of a narrowed copy. Most need one in To."""
+def show_only_own(made: Any) -> Dict[str, Any]:
+    """For a backend that may deliver to the headers of a narrowed copy. Most need one in To.
+
+    Returns the headers that this has changed, with None for one that the copy did not have.
+    """
+    hidden = {name: value for name, value in made.extra_headers.items()
+              if name.title() in RECIPIENT_HEADERS}
     made.extra_headers = {name: value for name, value in made.extra_headers.items()
-                          if name.title() not in RECIPIENT_HEADERS}
+                          if name not in hidden}
     if not made.to:
+        hidden = {"To": None, "Cc": ", ".join(made.cc) or None, **hidden}
         made.to, made.cc, made.bcc = [*made.cc, *made.bcc] or made.recipients(), [], []
+    return hidden
 
 
 def envelope(message: Any, added: List[str]) -> List[str]:

@@ -13,6 +13,10 @@ from typing import Any, List, Optional, Set
 from ..errors import QuellError
 
 logger = logging.getLogger("quell_client.django")
+# What SES reports, with status 200, for an entry of a template that it may accept later.
+SES_DEFERRALS = ("ACCOUNT_THROTTLED", "ACCOUNT_DAILY_QUOTA_EXCEEDED", "TRANSIENT_FAILURE")
+# The pause before a throttled copy is sent again, unless the provider names one.
+RETRY_SECONDS = 1.0
 
 
 class NotSent(QuellError, smtplib.SMTPException):
@@ -68,18 +72,26 @@ def http_status(error: Exception) -> Optional[int]:
     return status if isinstance(status, int) else None
 
 
+def ses_statuses(response: Any) -> List[str]:
+    """The status of each entry in SES's response to a template; empty for any other response."""
+    results = response.get("BulkEmailEntryResults", ()) if isinstance(response, dict) else ()
+    return [result.get("Status") for result in results]
+
+
 def is_throttled(error: Exception) -> bool:
-    """Whether an error is a provider's rate limit: status 429, or 400 from the first SES API."""
+    """Whether an error is a provider's rate or sending limit, so that nothing was accepted."""
     response = response_of(error)
+    if statuses := ses_statuses(response):
+        return all(status in SES_DEFERRALS for status in statuses)
     code = response.get("Error", {}).get("Code") if isinstance(response, dict) else None
-    return http_status(error) == 429 or code in ("Throttling", "ThrottlingException")
+    return http_status(error) in (420, 429) or code in ("Throttling", "ThrottlingException")
 
 
 def retry_after(error: Exception) -> float:
-    """The seconds that a provider asks a client to wait, by default 1."""
+    """The seconds that a provider asks a client to wait."""
     headers = getattr(response_of(error), "headers", None) or {}
     value = str(headers.get("Retry-After", ""))
-    return float(value) if value.isdecimal() else 1.0
+    return float(value) if value.isdecimal() else RETRY_SECONDS
 
 
 def may_have_arrived(error: Exception) -> bool:
@@ -88,6 +100,8 @@ def may_have_arrived(error: Exception) -> bool:
     smtplib raises the same exception for an idle connection that the server has closed as for a
     lost final reply. Only the traceback tells them apart.
     """
+    if statuses := ses_statuses(response_of(error)):
+        return "SUCCESS" in statuses
     if status := http_status(error):
         return status < 300 or status in (502, 504)  # A gateway has passed the request on.
     if isinstance(error, (smtplib.SMTPResponseException, ValueError)):

@@ -5,7 +5,7 @@ import itertools
 import smtplib
 import time
 from datetime import datetime
-from typing import Any, Dict, List, Optional
+from typing import Any, Dict, List, Optional, Sequence
 
 from ..nodes import Failure
 from ..prepared import headers_to_add
@@ -13,12 +13,14 @@ from . import batches, providers
 from .copies import add_headers, narrow, show_only_own, without_instructions
 from .deciding import BATCH_RECIPIENTS, PAUSE_SECONDS, Decider
 from .failures import (
-    NotSent, describe, is_anymail, is_silenced, is_throttled, logger, may_have_arrived, retry_after)
+    RETRY_SECONDS, NotSent, describe, is_anymail, is_silenced, is_throttled, logger,
+    may_have_arrived, retry_after)
 from .options import Options
 from .placeholders import insert_link
 from .progress import Delivery, MessageState, assign_cap_ids
 from .recipients import is_marketing
 from .transport import Transport
+from .wrappers import show_to_envelope_backends
 
 
 class Mailing:
@@ -116,7 +118,7 @@ class Mailing:
         return any(state.is_in_to(one.address) for one in allowed) and (
             is_suppressing or all(one.prepared.is_transactional for one in allowed))
 
-    def _decided(self, span: range) -> List[Delivery]:
+    def _decided(self, span: Sequence[int]) -> List[Delivery]:
         """Those with a denial, or an `allow` that is valid now that the server is connected."""
         while True:
             group = {index: self._deliveries[index] for index in span
@@ -150,19 +152,22 @@ class Mailing:
             logger.info("A recipient was dropped: %s.", prepared.reason)
         return True
 
-    def _deliver(self, state: MessageState, span: range, is_batch: bool = False) -> None:
+    def _deliver(self, state: MessageState, span: Sequence[int], is_batch: bool = False) -> None:
         """Sends one copy to the allowed recipients in `span`."""
         patience = self._options["wait"]
         while group := [one for one in self._decided(span) if not self._is_dropped(one)]:
             addresses, made = [one.address for one in group], self._copy(state, group, is_batch)
             try:
-                return self._hand_over(state, made, group)
+                deferred, pause = self._hand_over(state, made, group), RETRY_SECONDS
+                if not deferred or not state.is_delivered or pause > patience:
+                    return
+                span = [index for index in span if self._deliveries[index].address in deferred]
             except Exception as error:
                 # Separate copies can exceed a rate limit that the one message would not have.
                 pause = max(retry_after(error), PAUSE_SECONDS)
                 if not is_throttled(error) or not state.is_delivered or pause > patience:
                     return self._record_failure(state, addresses, error)
-            state.status.update(dict.fromkeys(addresses, "unsent"))
+                state.status.update(dict.fromkeys(addresses, "unsent"))
             patience -= pause
             time.sleep(pause)
 
@@ -197,25 +202,28 @@ class Mailing:
             replaced = set(map(str.lower, headers)) - {"list-id"}
             made.personalizations = entries.only(addresses, replaced)
             made.to, made.cc, made.bcc = addresses, [], []
-        narrow(made, addresses, shows_others=transport.obeys_envelope)
+        narrow(made, addresses, shows_others=not transport.is_anymail)
         if transport.is_anymail:
             providers.readdress(made, state.message, headers)
             if headers:
                 providers.move_raw_headers(made)
             return
-        if not transport.obeys_envelope:
-            show_only_own(made)
+        if not transport.obeys_envelope or transport.may_delegate:
+            hidden = show_only_own(made)
+            show_to_envelope_backends(made, hidden, transport)
         if state.message_id:
             made.extra_headers["Message-ID"] = state.message_id
         if transport.is_sendgrid and state.is_delivered:
             for name in ("status", "message_id"):  # The backend's results for an earlier copy
                 made.extra_headers.pop(name, None)
 
-    def _hand_over(self, state: MessageState, made: Any, group: List[Delivery]) -> None:
+    def _hand_over(self, state: MessageState, made: Any, group: List[Delivery]) -> List[str]:
+        """Returns the addresses that the provider has throttled without an error."""
         addresses, refused = [one.address for one in group], []
         # Set first, so that it also stands after an interruption, such as a task's time limit.
         state.status.update(dict.fromkeys(addresses, "uncertain"))
         headers, attributes = dict(made.extra_headers), set(vars(made))
+        earlier_status = getattr(made, "anymail_status", None)
         try:
             is_sent = self._transport.backend.send_messages([made]) != 0
         finally:
@@ -225,16 +233,19 @@ class Mailing:
                 (name, value) for name, value in vars(made).items() if name not in attributes)
             if self._transport.is_anymail:
                 refused = providers.collect_status(state.message, made, addresses)
-        state.has_sent |= is_sent
-        deferred = providers.deferred(made) if refused else []
+        # Anymail may also be behind a backend of the site's own.
+        has_status = getattr(made, "anymail_status", None) is not earlier_status
+        deferred = providers.deferred(made, addresses) if has_status else []
+        state.has_sent |= is_sent and not (deferred and {*deferred, *refused} == set(addresses))
         for one in group:
-            if deferred and providers.key_of(one.address) in deferred:
+            if one.address in deferred:
                 state.status[one.address] = "unsent"
             elif is_sent and one.address not in refused:
                 state.status[one.address] = "sent" if one.prepared.url else "unchecked"
             else:  # Anymail returns 0 if a receiver of its `pre_send` signal cancels the message.
                 is_final = state.has_native_errors or self._transport.is_anymail
                 state.status[one.address] = "refused" if is_final else "unsent"
+        return deferred
 
     def _record_failure(self, state: MessageState, addresses: List[str], error: Exception) -> None:
         """Raises the error unless it concerns only this copy."""

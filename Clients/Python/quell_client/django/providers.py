@@ -11,9 +11,9 @@ from typing import Any, Dict, Iterable, List
 
 from ..addresses import mailbox
 from ..envelopes import django_address
+from .failures import SES_DEFERRALS, ses_statuses
 
 PER_RECIPIENT = ("merge_data", "merge_metadata", "merge_headers")
-SES_DEFERRALS = ("ACCOUNT_THROTTLED", "ACCOUNT_DAILY_QUOTA_EXCEEDED", "TRANSIENT_FAILURE")
 
 
 def implements(backend: Any, setter: str) -> bool:
@@ -86,12 +86,15 @@ def collect_status(message: Any, made: Any, addresses: List[str]) -> List[str]:
             and results[address].status in ("rejected", "invalid", "failed")]
 
 
-def deferred(made: Any) -> List[str]:
-    """The `key_of` each recipient of a template whom SES has throttled. Anymail says `failed`."""
-    response = made.anymail_status.esp_response
-    results = response.get("BulkEmailEntryResults", ()) if isinstance(response, dict) else ()
-    return [key_of(str(entry)) for entry, result in zip(made.to, results)
-            if result.get("Status") in SES_DEFERRALS]
+def deferred(made: Any, addresses: List[str]) -> List[str]:
+    """The recipients of a template whom SES has throttled. Anymail only says `failed`."""
+    statuses = ses_statuses(made.anymail_status.esp_response)
+    if not any(status in SES_DEFERRALS for status in statuses):
+        return []
+    by_key = {key_of(str(entry)): status for entry, status in zip(made.to, statuses)}
+    # Each entry also goes to the recipients in Cc and Bcc.
+    others = "SUCCESS" if "SUCCESS" in statuses else SES_DEFERRALS[0]
+    return [one for one in addresses if by_key.get(key_of(one), others) in SES_DEFERRALS]
 
 
 def finish_status(message: Any, statuses: Dict[str, str]) -> None:

@@ -25,6 +25,10 @@ class Transport:
         packages = {kind.__module__.partition(".")[0] for kind in type(backend).__mro__
                     if kind is not base.BaseEmailBackend}
         self.obeys_envelope = not self.is_anymail and bool(packages & ENVELOPE_PACKAGES)
+        # A subclass with its own `send_messages` may pass a copy on to any other backend.
+        sender = next((kind for kind in type(backend).__mro__ if "send_messages" in vars(kind)),
+                      type(backend))
+        self.may_delegate = sender.__module__.partition(".")[0] not in ENVELOPE_PACKAGES
         self.is_sendgrid = "sendgrid_backend" in packages
         self.is_postmarker = "postmarker" in packages
 
