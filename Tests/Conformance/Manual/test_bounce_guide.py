@@ -35,6 +35,9 @@ def test_from_a_bounce_to_a_delivered_message(tmp_path: Path) -> None:
         site.replacements["python3"] = f"PYTHONPATH='{ROOT}/Clients/Python' {sys.executable} -B"
         site.add_starter_tenant()
         site.follow("sending/provider-webhooks.md", "Provider webhooks")
+        (complain, _), (check, _) = steps("sending/provider-webhooks.md", "Test the webhook")
+        site.type(complain)
+        assert site.run(check).stdout.split()[:3] == ["deny", "test@example.com", "complaint"]
         bounce(Api(site.node, (tmp_path / "reports.key").read_text().strip()), ADA)
         assert Api(site.node).decision(ADA, "transactional", "*") == "deny"
         find_the_cause(site)
