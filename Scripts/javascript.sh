@@ -32,27 +32,8 @@ missing() {
     exit 0
 }
 
-bin=$(dirname "$(readlink -f "$(command -v swiftc)")")
-inputs=$({
-    echo "$bin"
-    find $own Scripts/javascript.sh Sources/FunctionKit/ZoneTable.swift -type f \
-        -exec sha256sum {} + | LC_ALL=C sort
-} | sha256sum)
-if [[ -f $out/engine.wasm && $inputs == "$(cat "$out/inputs.sha256" 2>/dev/null)" ]]; then
-    exit 0
-fi
-mkdir -p "$out"
-rm -f "$out/engine.wasm" "$out/inputs.sha256"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-
-headers=/usr/include/wasm32-wasi
-libc=/usr/lib/wasm32-wasi/libc.a
-builtins=$(find /usr/lib/llvm-*/lib/clang -name libclang_rt.builtins-wasm32.a 2>/dev/null |
-    LC_ALL=C sort | head -1) || true
-[[ -f $libc && -d $headers ]] || missing 'the package wasi-libc is not installed'
-[[ -n $builtins ]] || missing 'no package libclang-rt-N-dev-wasm32 is installed'
-command -v esbuild >/dev/null || missing 'esbuild is not installed'
 
 # Debian 12 may lack Debian 13's signing key. The pinned hashes authenticate the files instead.
 #
@@ -69,6 +50,44 @@ from_debian_13() {
         -o "Dir::Cache=$work/apt/cache" -o Acquire::Languages=none)
     apt-get "${options[@]}" update && (cd "$work" && apt-get "${options[@]}" "${@:2}")
 }
+
+download_esbuild() {
+    from_debian_13 deb download "esbuild=$esbuild_version" &&
+        [[ $(cat "$work"/esbuild_*.deb | sha256sum) == "${esbuild_sha256[$(uname -m)]-}  -" ]] &&
+        dpkg-deb -x "$work"/esbuild_*.deb "$work/esbuild" &&
+        "$work/esbuild/usr/bin/esbuild" --version &&
+        cp "$work/esbuild/usr/share/doc/esbuild/copyright" "$out/LICENSE.esbuild" &&
+        mv "$work/esbuild/usr/bin/esbuild" "$out/"
+}
+# Every build tries again until the pinned esbuild is there.
+provide_esbuild() {
+    [[ $("$out/esbuild" --version 2>/dev/null) != "${esbuild_version%-*}" ]] || return 0
+    if download_esbuild >"$work/log" 2>&1; then return 0; fi
+    tail -n 5 "$work/log" >&2
+    echo "javascript: cannot fetch the pinned esbuild $esbuild_version; using the one in PATH" >&2
+}
+
+bin=$(dirname "$(readlink -f "$(command -v swiftc)")")
+inputs=$({
+    echo "$bin"
+    find $own Scripts/javascript.sh Sources/FunctionKit/ZoneTable.swift -type f \
+        -exec sha256sum {} + | LC_ALL=C sort
+} | sha256sum)
+if [[ -f $out/engine.wasm && $inputs == "$(cat "$out/inputs.sha256" 2>/dev/null)" ]]; then
+    provide_esbuild
+    exit 0
+fi
+mkdir -p "$out"
+rm -f "$out/engine.wasm" "$out/inputs.sha256"
+
+headers=/usr/include/wasm32-wasi
+libc=/usr/lib/wasm32-wasi/libc.a
+builtins=$(find /usr/lib/llvm-*/lib/clang -name libclang_rt.builtins-wasm32.a 2>/dev/null |
+    LC_ALL=C sort | head -1) || true
+[[ -f $libc && -d $headers ]] || missing 'the package wasi-libc is not installed'
+[[ -n $builtins ]] || missing 'no package libclang-rt-N-dev-wasm32 is installed'
+command -v esbuild >/dev/null || missing 'esbuild is not installed'
+
 download() {
     from_debian_13 deb-src source --download-only --tar-only quickjs &&
         mv "$work/quickjs_$release.orig.tar.xz" "$tarball"
@@ -85,20 +104,7 @@ fi
 tar -xf "$tarball" -C "$work" --strip-components=1
 sed -i '/^ *has_time = TRUE;$/a #include <date_offset.h>' "$work/quickjs.c"
 cp "$work/LICENSE" "$out/LICENSE.quickjs"
-
-download_esbuild() {
-    from_debian_13 deb download "esbuild=$esbuild_version" &&
-        [[ $(cat "$work"/esbuild_*.deb | sha256sum) == "${esbuild_sha256[$(uname -m)]-}  -" ]] &&
-        dpkg-deb -x "$work"/esbuild_*.deb "$work/esbuild" &&
-        "$work/esbuild/usr/bin/esbuild" --version &&
-        cp "$work/esbuild/usr/share/doc/esbuild/copyright" "$out/LICENSE.esbuild" &&
-        mv "$work/esbuild/usr/bin/esbuild" "$out/"
-}
-if [[ $("$out/esbuild" --version 2>/dev/null) != "${esbuild_version%-*}" ]] &&
-    ! download_esbuild >"$work/log" 2>&1; then
-    tail -n 5 "$work/log" >&2
-    echo "javascript: cannot fetch the pinned esbuild $esbuild_version; using the one in PATH" >&2
-fi
+provide_esbuild
 
 echo 'build: the JavaScript engine, as wasm'
 # EMSCRIPTEN must stay undefined: it turns off stack checks.
@@ -124,8 +130,8 @@ done
 sed -n '/"""/,/"""/{/"""/d;/^$/d;s/^ *//;p}' Sources/FunctionKit/ZoneTable.swift |
     sed -e ':join' -e '/\\$/{N;s/\\\n//;b join' -e '}' | split -l 1 -d -a 1 - "$work/zones"
 for name in engine check natives platform tables; do
-    "$bin/clang" "${flags[@]}" -std=gnu23 -Wall -Werror -isystem "$work" "--embed-dir=$work" \
-        -DSTACK_BYTES=$stack_bytes -c $own/$name.c -o "$work/$name.o"
+    "$bin/clang" "${flags[@]}" -std=gnu23 -Wall ${QUELL_STRICT:+-Werror} -isystem "$work" \
+        "--embed-dir=$work" -DSTACK_BYTES=$stack_bytes -c $own/$name.c -o "$work/$name.o"
 done
 # The stack comes first, so that an overflow traps.
 "$bin/wasm-ld" --no-entry --gc-sections --strip-all --stack-first -z stack-size=$stack_bytes \

@@ -20,9 +20,16 @@ show_progress() {
     done
 }
 
-# build_with_progress LOG ARGUMENT...: runs `swift build`, and prints its output only if it fails.
+# own_warnings LOG: the compiler's warnings about Quell's own files; fails if there are none.
+own_warnings() { grep -aE '^/.*:[0-9]+: .*warning: ' "$1" | grep -avE '/\.build(-[a-z]+)?/'; }
+
+# build_with_progress LOG ARGUMENT...: runs `swift build`, and prints its warnings, or all of its
+# output if it fails.
 build_with_progress() {
-    if swift build "${build_system[@]}" "${@:2}" 2>&1 | tee "$1" | show_progress; then return 0; fi
+    if swift build "${build_system[@]}" "${@:2}" 2>&1 | tee "$1" | show_progress; then
+        own_warnings "$1" | sort -u >&2 || true
+        return 0
+    fi
     grep -avE '^\[[0-9]+/[0-9]+\] ' "$1" >&2
     echo 'build: failed, see above' >&2
     return 1

@@ -15,7 +15,8 @@ mkdir -p "$out"
 
 target=wasm32-unknown-none-wasm
 flags="-target $target -enable-experimental-feature Embedded -enable-experimental-feature Extern
-    -wmo -Osize -parse-as-library -swift-version 6 -strict-memory-safety -warnings-as-errors
+    -wmo -Osize -parse-as-library -swift-version 6 -strict-memory-safety
+    -Werror StrictMemorySafety ${QUELL_STRICT:+-warnings-as-errors}
     -enable-upcoming-feature ExistentialAny -enable-upcoming-feature MemberImportVisibility
     -enable-upcoming-feature InternalImportsByDefault -Xfrontend -disable-stack-protector
     -Xfrontend -disable-incremental-llvm-codegen -I $out"
@@ -36,8 +37,9 @@ module FunctionKit $(printf '%s\n' Sources/FunctionKit/*.swift | LC_ALL=C sort)
 # shim IN_BYTES OUT_BYTES: the guest's base with windows of these sizes.
 shim() {
     # -fno-builtin, or memcpy's loop would be compiled into a call of memcpy.
-    "$bin/clang" --target=wasm32-unknown-unknown -Os -fno-builtin -ffreestanding -Wall -Werror \
-        "-DIN_BYTES=$1" "-DOUT_BYTES=$2" -c Functions/shim.c -o "$out/shim.o"
+    "$bin/clang" --target=wasm32-unknown-unknown -Os -fno-builtin -ffreestanding -Wall \
+        ${QUELL_STRICT:+-Werror} "-DIN_BYTES=$1" "-DOUT_BYTES=$2" \
+        -c Functions/shim.c -o "$out/shim.o"
 }
 
 if [ $# -eq 0 ]; then

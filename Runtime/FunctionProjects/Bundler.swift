@@ -59,6 +59,9 @@ package enum Bundler {
         if warns, let warning = esbuild.decoratorWarning(for: linked) {
             note("\(folder)/\(warning)")
         }
+        if warns, let warning = esbuild.classFieldWarning(for: plain) {
+            note("\(folder)/\(warning)")
+        }
         if warns { MissingAPIs.warn(of: plain, in: folder) }
         let banner: [String] = Esbuild.adds("__using", to: linked) ? [disposalSymbols] : []
         let bundle: [UInt8] = try esbuild.run([plain] + minifying + banner, to: small)

@@ -118,6 +118,31 @@ struct Esbuild {
                 : "standard ones need esbuild 0.21 or later")
     }
 
+    /// A warning if class fields in the bundle at `output` depend on the system's esbuild.
+    func classFieldWarning(for output: String) -> String? {
+        let sources: [String] = BundleInputs(of: "\(folder)/\(output)").ownFiles.sorted()
+        return sources.first(where: classFieldsDependOnDefaults).map {
+            "\($0): its class fields can behave differently when built with another esbuild in "
+                + "PATH; set `useDefineForClassFields` in that file's tsconfig.json"
+        }
+    }
+
+    /// Compiles a TypeScript file under both defaults, and compares the results.
+    private func classFieldsDependOnDefaults(in source: String) -> Bool {
+        guard source.range(of: #"\.[cm]?tsx?$"#, options: .regularExpression) != nil,
+            let own = configuration(of: source),
+            let bytes = FileManager.default.contents(atPath: "\(folder)/\(source)"),
+            String(decoding: bytes, as: UTF8.self).contains("class")
+        else { return false }
+        let compiled: [String?] = [true, false].map { definesFields in
+            let settings: String? = try? writeDefaults(below: own, definesFields: definesFields)
+            return settings.flatMap {
+                try? execute(["./\(source)", "--tsconfig=\($0)", "--log-level=error"])
+            }
+        }
+        return compiled[0] != compiled[1]
+    }
+
     /// Whether esbuild put this function of its own before the bundle's first file.
     static func adds(_ function: String, to bundle: [UInt8]) -> Bool {
         String(decoding: bundle, as: UTF8.self).components(separatedBy: "\n")
@@ -149,10 +174,15 @@ struct Esbuild {
     }
 
     /// Writes a configuration with the defaults of 0.17, and returns its path inside the folder.
-    private func writeDefaults(below own: String?) throws(Failure) -> String {
-        let defaults: [String: Any] = [
-            "compilerOptions": ["experimentalDecorators": true, "useDefineForClassFields": true]
-        ]
+    ///
+    /// Without `definesFields`, class fields follow `target`, as they do in later versions.
+    private func writeDefaults(
+        below own: String?,
+        definesFields: Bool = true
+    ) throws(Failure) -> String {
+        var options: [String: Bool] = ["experimentalDecorators": true]
+        if definesFields { options["useDefineForClassFields"] = true }
+        let defaults: [String: Any] = ["compilerOptions": options]
         // Version 0.17 drops an import of types whatever `verbatimModuleSyntax` says.
         let combined: [String: Any] = [
             "extends": ["./tsconfig.defaults.json", own].compactMap { $0 },

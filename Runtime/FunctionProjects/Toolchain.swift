@@ -328,8 +328,8 @@ package struct Toolchain {
             "clang",
             [
                 "--target=wasm32-unknown-unknown", "-Os", "-fno-builtin", "-ffreestanding",
-                "-Wall", "-Werror", "-g",
-            ] + sizes + ["-c", kit.shim, "-o", object]
+                "-Wall", "-g",
+            ] + (isStrict ? ["-Werror"] : []) + sizes + ["-c", kit.shim, "-o", object]
         )
     }
 
@@ -376,7 +376,7 @@ package struct Toolchain {
             [
                 "-target", "wasm32-unknown-none-wasm", "-enable-experimental-feature", "Embedded",
                 "-enable-experimental-feature", "Extern", "-wmo", "-Osize", "-parse-as-library",
-                "-swift-version", "6", "-strict-memory-safety", "-warnings-as-errors",
+                "-swift-version", "6", "-strict-memory-safety", "-Werror", "StrictMemorySafety",
                 "-enable-upcoming-feature", "ExistentialAny",
                 "-enable-upcoming-feature", "MemberImportVisibility",
                 "-enable-upcoming-feature", "InternalImportsByDefault",
@@ -386,7 +386,7 @@ package struct Toolchain {
                 "-g", "-file-prefix-map", "\(folder)=\(place)", "-file-compilation-dir", "/",
                 "-I", kit, "-module-name", module,
                 "-emit-module", "-emit-module-path", "\(objects)/\(module).swiftmodule",
-            ] + inputs
+            ] + (isStrict ? ["-warnings-as-errors"] : []) + inputs
         )
     }
 
@@ -404,11 +404,17 @@ package struct Toolchain {
         return files.map { "\(folder)/\($0)" }
     }
 
+    /// Whether every warning is an error. Otherwise a newer compiler could stop an unchanged build.
+    private var isStrict: Bool {
+        ProcessInfo.processInfo.environment["QUELL_STRICT"]?.isEmpty == false
+    }
+
     private func run(_ tool: String, _ arguments: [String]) throws(Failure) {
         let done: (isSuccess: Bool, text: String)
         do {
             done = try Toolchain.execute(bin + tool, arguments, withErrors: true)
         } catch { throw Failure(.internal, "\(bin)\(tool) cannot be run: \(error)") }
         guard done.isSuccess else { throw Failure(.configuration, "\(tool) says:\n\(done.text)") }
+        if !done.text.isEmpty { note("\(tool) says:\n\(done.text)") }
     }
 }

@@ -1,6 +1,7 @@
 """Handlers that use other people's libraries and tools: hidden errors, and the causes shown."""
 
 import json
+import os
 import shutil
 from datetime import datetime, timedelta, timezone
 
@@ -275,6 +276,22 @@ def test_shared_code_keeps_its_class_fields(tmp_path, esbuild, decorator, own):
                    "tsconfig.json": {"compilerOptions": own}})
     done = quell("fn", "test", folder, env=esbuild)
     assert "smoke.txt\tpassed" in done.stdout, done
+
+
+@needs_shipped_esbuild
+@pytest.mark.parametrize("place, options, warns", [
+    ("shared", {"target": "es2020"}, True), ("rule/src", {"target": "es2020"}, True),
+    ("rule/src", {"target": "es2022"}, False),
+    ("rule/src", {"target": "es2020", "useDefineForClassFields": False}, False)])
+def test_class_fields_that_depend_on_the_path_get_a_warning(tmp_path, place, options, warns):
+    folder = project(tmp_path, "rule", f'import "../../{place}/policy";' + OK)
+    write(tmp_path / place, {
+        "tsconfig.json": {"compilerOptions": options},
+        "policy.ts": "class Policy extends Error { message: string; } globalThis.a = Policy;"})
+    for path in os.environ["PATH"], str(ENGINE.parent), "":
+        done = quell("fn", "test", folder, "--strict", env={"PATH": path})
+        assert done.returncode == 0, done
+        assert ("policy.ts: its class fields" in done.stderr) == warns, (path, done)
 
 
 @needs_shipped_esbuild

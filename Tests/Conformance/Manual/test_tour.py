@@ -22,7 +22,13 @@ TOURS = [[page] for page in PAGES] + [["README.md", *(
     f"Docs/getting-started/{name}.md" for name in ("quick-start", "first-function"))]]
 
 
-@pytest.mark.parametrize("pages", TOURS, ids=" ".join)
+def tour(pages):
+    """A test case, which is skipped if it deploys a script and the build has no engine."""
+    has_script = any("--language ts" in (ROOT / page).read_text() for page in pages)
+    return pytest.param(pages, marks=[needs_engine] if has_script else [], id=" ".join(pages))
+
+
+@pytest.mark.parametrize("pages", map(tour, TOURS))
 def test_page(pages, tmp_path):
     """Every command of the page does what the page shows."""
     folder = tmp_path / "José Projects"

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from cluster import DEADLINE, ROOT
-from scripts import needs_engine
+from scripts import ENGINE, needs_engine
 
 pytestmark = needs_engine
 
@@ -23,12 +23,12 @@ def build(tmp_path):
     (tmp_path / "bin" / "apt-get").write_text("#!/bin/sh\nexit 100\n")
     (tmp_path / "bin" / "apt-get").chmod(0o755)
 
-    def run(**variables):
+    def run(has_engine=False, **variables):
         done = subprocess.run(
             [tmp_path / "Scripts" / "javascript.sh"], capture_output=True, text=True,
             timeout=DEADLINE,
             env={"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", **variables}, check=False)
-        assert not (tmp_path / ".build" / "javascript" / "engine.wasm").exists()
+        assert (tmp_path / ENGINE.relative_to(ROOT)).exists() == has_engine
         return done.returncode, done.stderr
     return run
 
@@ -45,3 +45,12 @@ def test_another_tarball_is_refused(build):
     """A wrong hash is an error, not a missing source."""
     code, said = build(QUELL_QUICKJS_TARBALL=str(ROOT / "LICENSE"))
     assert code == 1 and "SHA-256" in said
+
+
+def test_a_missed_download_of_esbuild_is_tried_again(build, tmp_path):
+    """The engine is up to date, as after a first build without a network."""
+    shutil.copytree(ENGINE.parent, tmp_path / ENGINE.parent.relative_to(ROOT),
+                    ignore=shutil.ignore_patterns("esbuild"))
+    for _ in range(2):
+        code, said = build(has_engine=True)
+        assert code == 0 and "cannot fetch the pinned esbuild" in said
