@@ -1,9 +1,10 @@
 """Prints where a run of Scripts/test.sh spent its time.
 
-    Scripts/timings.py RESULTS
+    Scripts/timings.py RESULTS [TABLE]
 
 The folder RESULTS holds each runner's JUnit XML, and the file `phases`. That file has one line for
 the start of each phase: its name, the seconds so far and the first line of /proc/stat.
+The file TABLE receives the seconds of every test file, longest first.
 """
 
 import os
@@ -44,7 +45,7 @@ def show(title: str, rows: Iterable[tuple[str, float]]) -> None:
         print(f"{minutes:5}:{rest:02}  {name}")
 
 
-def main(results: Path) -> None:
+def main(results: Path, table: Path | None = None) -> None:
     """Prints the runners, the slowest files and the phases."""
     runners: dict[str, float] = defaultdict(float)
     files: dict[str, float] = defaultdict(float)
@@ -60,9 +61,13 @@ def main(results: Path) -> None:
                 for case in suite.iter("testcase"):
                     files[f"{case.get('classname')} ({path.stem})"] += float(case.get("time", 0))
     show("Runners", runners.items())
-    show("Slowest files", sorted(files.items(), key=lambda row: -row[1])[:SLOWEST_FILES])
+    longest = sorted(files.items(), key=lambda row: -row[1])
+    show("Slowest files", longest[:SLOWEST_FILES])
+    if table:
+        table.parent.mkdir(parents=True, exist_ok=True)
+        table.write_text("".join(f"{seconds:.1f}\t{name}\n" for name, seconds in longest))
     show("Phases", phases(results / "phases"))
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    main(*map(Path, sys.argv[1:]))

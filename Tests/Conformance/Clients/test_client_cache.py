@@ -133,8 +133,7 @@ def launch(ignorant, tmp_path):
         yield launched
 
 
-# `make test` has built the Swift worker when it comes to what runs alone.
-@pytest.fixture(params=["python", pytest.param("swift", marks=pytest.mark.alone)])
+@pytest.fixture(params=["python", "swift"])
 def start(request, launch):
     """The same, once in each language."""
     return functools.partial(launch, request.param)

@@ -195,7 +195,6 @@ def test_arrow_with_a_private_ca(secure, root, monkeypatch):
     assert audience.mask(pa.array([address(), None])).to_pylist() == [True, False]
 
 
-@pytest.mark.alone
 def test_swift_client_with_a_private_ca(secure, root):
     """The cache allows over TLS while HTTP is unreachable, and hears of an opt-out."""
     program = ROOT / ".build-quick" / "debug" / "worker"

@@ -195,7 +195,9 @@ def test_timings(tmp_path):
     cases = "".join(f'<testcase classname="{name}" time="40"/>' for name in ("a", "b", "b"))
     (tmp_path / "one.xml").write_text(f'<testsuite name="pytest" time="121">{cases}</testsuite>')
     printed = subprocess.check_output(
-        ["/usr/bin/python3", ROOT / "Scripts" / "timings.py", tmp_path], text=True)
+        ["/usr/bin/python3", ROOT / "Scripts" / "timings.py", tmp_path, tmp_path / "all"],
+        text=True)
+    assert (tmp_path / "all").read_text() == "80.0\tb (one)\n40.0\ta (one)\n"
     assert [line.strip() for line in printed.splitlines()] == [
         "Runners", "2:01  one", "Slowest files", "1:20  b (one)", "0:40  a (one)", "Phases",
         "1:05  build (1.5 CPU minutes, 75% busy)", "1:00  tests (0.5 CPU minutes, 25% busy)",
