@@ -35,9 +35,12 @@ fi
 commit=$(Scripts/commit.sh)
 commit_object=$PWD/.build/commit-${commit:=working-tree}.o
 mkdir -p .build
-rm -f .build/commit-*.o
-echo "const char *quell_commit(void) { return \"$commit\"; }" |
-    "$(dirname "$(readlink -f "$(command -v swiftc)")")/clang" -fPIC -x c -c - -o "$commit_object"
+if [[ ! -s $commit_object ]]; then
+    rm -f .build/commit-*.o
+    echo "const char *quell_commit(void) { return \"$commit\"; }" |
+        "$(dirname "$(readlink -f "$(command -v swiftc)")")/clang" -fPIC -x c -c - \
+            -o "$commit_object"
+fi
 
 echo 'build: the program (a first build compiles about 50 Swift modules and 400 C files)'
 # Swift's library is linked in, so that the program runs where no Swift is. Debian's libraries come

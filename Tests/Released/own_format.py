@@ -1,6 +1,6 @@
 """A pytest plugin that gives a release's own peers a cluster of that release's format.
 
-A new cluster has the newest format, and refuses older peers. Scripts/test.sh loads this plugin into
+A new cluster has the newest format, and refuses older peers. The release check loads this into
 a release's unchanged tests. If a test connects such a peer, the current program creates that test's
 clusters in the release's format. All other tests get the newest format.
 """
