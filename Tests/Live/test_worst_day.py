@@ -18,7 +18,7 @@ from api import Api, one_click
 from cluster import DEADLINE, Cluster, Dialed, address, eventually, exchange, quell, replaced, split
 from dark import admin, alive, why_unready
 from disks import Disk, run
-from samples import CASES, running, unpack
+from samples import running, unpack
 
 pytestmark = pytest.mark.slow
 
@@ -265,7 +265,7 @@ def test_all_disks_come_from_snapshots(disks, tmp_path, count, figure):
         drill.end(figure)
 
 
-@pytest.mark.parametrize("sample", CASES[1:2])
+@pytest.mark.parametrize("sample", ["0.1.0-format2"])
 def test_directories_of_the_release_are_copied_into_place(sample, tmp_path, figure):
     """They count as put back: nobody is allowed before the one command, and then as before."""
     told = unpack(sample, tmp_path)

@@ -10,15 +10,21 @@ import pytest
 from api import call
 from cluster import BINARY, ROOT, Cluster, eventually, free_block, quell
 from once import built_once
+from scripts import needs_engine
 
 SAMPLES = ROOT / "Tests" / "Released"
-CASES = [pytest.param(SAMPLES / f"{name}.tar.gz", id=name)
-         for name in ("0.1.0-format1", "0.1.0-format2", "0.2.0-format3", "0.3.0-format4",
-                      "0.4.0-format5", "0.5.0-format6", "0.6.0-format7")]
+NAMES = sorted(archive.name.removesuffix(".tar.gz") for archive in SAMPLES.glob("*.tar.gz"))
 # A sample with JavaScript makes each node compile the engine, for which a node allows 60 seconds.
 START_SECONDS = 120
 # The code that a sample's nodes compiled at their first start, by commit and path.
 COMPILED = {}
+
+
+def since(first_format):
+    """The names of the samples from this format on. From format 4 on, they contain scripts."""
+    formats = {name: int(name.partition("format")[2]) for name in NAMES}
+    return [pytest.param(name, marks=[needs_engine] if number >= 4 else [])
+            for name, number in formats.items() if number >= first_format]
 
 
 def described(directory, told):
@@ -43,12 +49,13 @@ def described(directory, told):
     return base
 
 
-def unpack(archive, directory):
+def unpack(name, directory):
     """Unpacks a sample; returns what its nodes must answer."""
+    archive = SAMPLES / f"{name}.tar.gz"
     unpacked = built_once(archive.name, lambda folder: subprocess.run(
         ["tar", "xzf", archive, "-C", folder], check=True))
     subprocess.run(["cp", "-a", *unpacked.iterdir(), directory], check=True)
-    return json.loads(archive.with_name(archive.name.replace(".tar.gz", ".json")).read_text())
+    return json.loads((SAMPLES / f"{name}.json").read_text())
 
 
 @contextmanager
@@ -71,7 +78,7 @@ def running(directory, told, env=None):
 @contextmanager
 def upgraded(name, directory):
     """A sample as after an upgrade in place: its ready nodes, its other files, its answers."""
-    told = unpack(SAMPLES / f"{name}.tar.gz", directory)
+    told = unpack(name, directory)
     for node_name in ("n1", "n2", "n3"):
         forget_birth(directory / node_name)
     with running(directory, told) as cluster:

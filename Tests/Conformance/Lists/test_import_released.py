@@ -13,9 +13,7 @@ from releases import RELEASED, needs_released
 from sample_lists import AMBIGUOUS, CLEAR, FLAGGED, People, as_flags
 
 # The samples whose result was wrong, by words that the changelog's newest section must contain.
-CORRECTED = {
-    "`quell tenant export`": ["nested records"],
-}
+CORRECTED: dict[str, list[str]] = {}
 
 
 def version(text: str) -> list[int]:

@@ -9,7 +9,7 @@ import pytest
 from api import Api, call, one_click, visit
 from clock import clock_at
 from cluster import address, eventually
-from samples import CASES, accept, exported, forget_birth, running, start, unpack
+from samples import accept, exported, forget_birth, running, since, start, unpack
 
 # The time and method of each sample's consents, by commit. Release 0.1.0 stored no time.
 CONSENTS = {
@@ -23,11 +23,13 @@ CONSENTS = {
                 ("2027-01-01T10:44:30.757Z", "settings page")],
     "656a973": [("2027-01-02T10:04:53.027Z", "double-opt-in"),
                 ("2027-01-02T10:05:06.329Z", "settings page")],
+    "1e75f19": [("2027-01-03T06:34:36.381Z", "double-opt-in"),
+                ("2027-01-03T06:36:42.980Z", "settings page")],
 }
 # The records of tenants that the sample's export does not cover, as that release counted them.
-OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3}
-# 2027-01-03: every sample has been written, and none of their pauses has ended.
-SAMPLE_DAY = 1_798_934_400
+OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3, "1e75f19": 4}
+# 2027-01-04: every sample has been written, and none of their pauses has ended.
+SAMPLE_DAY = 1_799_020_800
 
 
 @pytest.fixture
@@ -36,7 +38,7 @@ def clock(tmp_path):
     return clock_at(SAMPLE_DAY, tmp_path)
 
 
-@pytest.fixture(params=CASES)
+@pytest.fixture(params=since(1))
 def sample(request, tmp_path):
     """An unpacked sample: its directory, and what its nodes must answer."""
     return tmp_path, unpack(request.param, tmp_path)

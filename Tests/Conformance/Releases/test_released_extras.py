@@ -12,12 +12,10 @@ from dark import alive
 from feeds import changes
 from fn import deploy, fn
 from joining import joiner
-from samples import SAMPLES, accept, described, exported, unpack, upgraded
-
-NAMES = ["0.2.0-format3", "0.3.0-format4", "0.4.0-format5", "0.5.0-format6", "0.6.0-format7"]
+from samples import accept, described, exported, since, unpack, upgraded
 
 
-@pytest.fixture(scope="module", params=NAMES)
+@pytest.fixture(scope="module", params=since(3))
 def sample(request, tmp_path_factory):
     with upgraded(request.param, tmp_path_factory.mktemp("released")) as made:
         yield made
@@ -67,7 +65,7 @@ def test_the_function_deploys_to_a_new_cluster(sample, fresh, form):
                "the function answers")
 
 
-@pytest.mark.parametrize("name", NAMES[3:])
+@pytest.mark.parametrize("name", since(6))
 def test_a_cache_node_delivers_the_outbox_of_its_release(tmp_path, name):
     with upgraded(name, tmp_path) as (cluster, extra, told):
         asked, = told["outbox"]["checks"]
@@ -83,9 +81,9 @@ def test_a_cache_node_delivers_the_outbox_of_its_release(tmp_path, name):
         eventually(lambda: decisions() == {decision}, "every voter has the click")
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", since(3))
 def test_the_backup_and_its_increment_restore(tmp_path, name):
-    told = unpack(SAMPLES / f"{name}.tar.gz", tmp_path)
+    told = unpack(name, tmp_path)
     backups = tmp_path / "extra" / "backups"
     checked = quell("backup", "--check", backups)
     assert checked.returncode == 0 and checked.stdout.count("\n") == 2, checked

@@ -1,4 +1,4 @@
-"""The data that formats 4 to 7 added keeps its meaning (Tests/Released/README.md)."""
+"""The data that formats 4 to 8 added keeps its meaning (Tests/Released/README.md)."""
 
 import time
 
@@ -7,11 +7,10 @@ import pytest
 from api import Api, one_click
 from cluster import call, eventually, quell
 from fn import admin, fn
-from samples import upgraded
+from samples import since, upgraded
 
 
-@pytest.fixture(scope="module", params=[
-    "0.3.0-format4", "0.4.0-format5", "0.5.0-format6", "0.6.0-format7"])
+@pytest.fixture(scope="module", params=since(4))
 def sample(request, tmp_path_factory):
     with upgraded(request.param, tmp_path_factory.mktemp("released")) as made:
         yield made

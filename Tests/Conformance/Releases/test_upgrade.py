@@ -251,6 +251,21 @@ def spreads(cluster):
                        f"{node.name} knows what {first.name} took")
 
 
+def assert_finalize_changes_nothing(cluster):
+    """For a release of the same format, which can still restart on its data and join."""
+    before = upgrade(cluster, "status").stdout
+    assert before.startswith(f"disk format {NEWEST}, finalized\n")
+    run_as(cluster.nodes[2], BINARY)
+    eventually(lambda: upgrade(cluster, "finalize").returncode == 0, "finalized", every=0.5)
+    assert upgrade(cluster, "status").stdout == before
+    run_as(cluster.nodes[0], RELEASED)
+    peers = [node.entry["peer"] for node in cluster.nodes]
+    late = joiner(cluster, "n5", "z5", *peers, run=False)
+    run_as(late, RELEASED)
+    spreads(cluster)
+    assert not any(node.status()["format"]["refused"] for node in cluster.nodes)
+
+
 @needs_released
 def test_the_released_commit_links_with_this_one_until_finalized(released):
     """Each dials the other: nodes of both serve together, a step back too, until `finalize`."""
@@ -264,8 +279,11 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
     for node in released.nodes[:2]:
         run_as(node, BINARY)
     spreads(released)
-    refused = upgrade(released, "finalize")
     older = released_format()
+    if older == NEWEST:
+        assert_finalize_changes_nothing(released)
+        return
+    refused = upgrade(released, "finalize")
     assert refused.returncode != 0 and f"n3 runs {older}" in refused.stderr
     run_as(released.nodes[2], BINARY)
     late = joiner(released, "n5", "z5", *peers, run=False)
