@@ -20,6 +20,7 @@ extension HTTPAnswer {
 
     /// Says why a request is not served.
     package mutating func refuse(_ refused: Refused) {
+        if refused.code == .cacheNode { failure = .wrongNode }
         if let allowed = refused.allowed {
             methodNotAllowed(allowed)
         } else if let seconds = refused.retrySeconds {

@@ -18,10 +18,23 @@ internal import Suppression
 public struct HTTPAnswer {
     private enum Stage { case empty, fields, body, complete, streaming }
 
+    /// Why a client may do better on another node.
+    public enum Failure: Sendable {
+        /// The status is 503, or a decision is `unknown`.
+        case unavailable
+        /// This kind of node never serves the route.
+        case wrongNode
+    }
+
+    /// Set with the status 503, and by routes that know more.
+    public var failure: Failure?
+
     private var output: [UInt8]
     private var stage = Stage.empty
     private var isBodiless = false
     private var bodyStart = 0
+    /// Where the `Connection` field is in the buffer, or would be.
+    private var connectionField: Range<Int> = 0..<0
     private let isHead: Bool
     private let closes: Bool
     private let names10: Bool
@@ -70,8 +83,17 @@ public struct HTTPAnswer {
         stage = .fields
         isBodiless = status.isBodiless
         put(status.line)
+        let lineEnd: Int = output.count
         if closes { put("Connection: close\r\n") }
         if names10 { put("Connection: keep-alive\r\n") }
+        connectionField = lineEnd..<output.count
+        if status == .unavailable, failure == nil { failure = .unavailable }
+    }
+
+    /// Makes a complete answer the last one of its connection; call it at most once.
+    public mutating func announceClose() {
+        precondition(stage == .complete, "an open body keeps its place in the buffer")
+        output.replaceSubrange(connectionField, with: "Connection: close\r\n".utf8)
     }
 
     /// Writes a field whose value is known at compile time.

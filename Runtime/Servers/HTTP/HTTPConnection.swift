@@ -28,6 +28,10 @@ final class HTTPConnection: Connection {
     var trace: RequestTrace?
     /// The value of `Quell-Unknown-Parameters` in the current response.
     var unknownParameters: String?
+    /// When the server accepted the connection, in its loop's running time.
+    let acceptedNanos: UInt64
+    /// The connection ends once every request that has arrived has its response.
+    var isShedding: Bool = false
     /// When a head must be whole, or silence ends, in the server's milliseconds.
     private var deadline: UInt64
     /// Silence on a connection is over sooner while its server fills.
@@ -41,6 +45,7 @@ final class HTTPConnection: Connection {
 
     init(_ server: HTTPServer, _ place: Place, _ stream: Stream) {
         self.server = server
+        acceptedNanos = server.loop.clock.nanoseconds()
         deadline = server.after(server.options.idleMilliseconds)
         patience = server.after(server.options.silenceMilliseconds)
         super.init(server, place, stream, answerBytes: Limits.answerBytes)
@@ -78,10 +83,11 @@ final class HTTPConnection: Connection {
     /// Answers the request that waits.
     func complete(_ write: (inout HTTPAnswer) -> Void) {
         precondition(sending == .none, "a streamed answer ends with finish()")
-        let isLast = closesAfterAnswer
+        var isLast = closesAfterAnswer
         var answer = startAnswer(closes: isLast)
         write(&answer)
         precondition(answer.isComplete, "complete() must complete the answer")
+        if !isLast { isLast = sheds(with: &answer) }
         output = answer.finish()
         recordResponse()
         endExchange(isLast: isLast)
@@ -198,7 +204,7 @@ final class HTTPConnection: Connection {
     }
 
     private func serveOne() {
-        let isLast = closesAfterAnswer
+        var isLast = closesAfterAnswer
         var answer = startAnswer(closes: isLast)
         // Moved out and back, not copied: the service's span must not depend on this object.
         var bytes: [UInt8] = []
@@ -214,6 +220,7 @@ final class HTTPConnection: Connection {
                 into: &answer
             )
         swap(&bytes, &input)
+        if disposition == .answered, !isLast { isLast = sheds(with: &answer) }
         keep(answer, disposition)
         if disposition == .answered { endExchange(isLast: isLast) }
     }

@@ -96,6 +96,9 @@ public protocol HTTPService: AnyObject {
     ///
     /// The server adds the header to the response, whichever route writes it and however late.
     func takeUnknownParameters() -> String?
+
+    /// Whether the node fails a health check, so that a load balancer prefers other nodes.
+    var isUnready: Bool { get }
 }
 
 /// For services that stream nothing.
@@ -136,6 +139,9 @@ extension HTTPService {
 
     /// The service does not examine parameters.
     public func takeUnknownParameters() -> String? { nil }
+
+    /// No load balancer is in front of the service.
+    public var isUnready: Bool { false }
 }
 
 /// What a server may be told to do differently. The defaults are the module's limits.

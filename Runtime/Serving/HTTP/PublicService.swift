@@ -248,6 +248,8 @@ final class PublicService: HTTPService {
 
     func takeUnknownParameters() -> String? { unknownParameters.take() }
 
+    var isUnready: Bool { worker.unready(worker.readiness) != nil || !worker.writability.isReady }
+
     func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String {
         if let challenges, ChallengeService.matches(head, bytes) {
             return challenges.routeName(head: head, bytes: bytes)

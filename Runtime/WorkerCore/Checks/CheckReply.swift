@@ -132,6 +132,7 @@ struct CheckReply {
     ) {
         do { try addResults(verdicts, on: worker) } catch { return answer.refuse(error) }
         worker.countAllows(providers, verdicts, of: tagged)
+        if verdicts.contains(where: { $0.0.decision == .unknown }) { answer.failure = .unavailable }
         let node: String = worker.config.name
         let causes: RuleCauses = worker.functions.causes
         switch form {

@@ -137,6 +137,7 @@ extension CheckService {
 
 extension HTTPAnswer {
     fileprivate mutating func observed(_ outcomes: [ObservedOutcome]) {
+        if outcomes.contains(.unknown) { failure = .unavailable }
         json { json in
             json.beginObject()
             json.key("outcomes")

@@ -336,6 +336,7 @@ extension CheckService {
         worker.metrics.count(counts)
         let staleness: UInt64? =
             if let hit { hit.stalenessNanos } else { worker.view.stalenessNanos(now: asked) }
+        if verdict.decision == .unknown { answer.failure = .unavailable }
         if let staleness, verdict.ruleCause == 0, address.isPlainInJSON {
             plain.answer(verdict, of: address, stalenessNanos: staleness, into: &answer)
         } else {
