@@ -143,6 +143,8 @@ package protocol NodeMonitor: AnyObject {
     func publishedUnready(forOptOuts: Bool) -> Unready?
     /// Why the next voter must not be stopped, although this node may answer checks.
     var unreadyAsVoter: Unready? { get }
+    /// Whether this node may stop; after a yes to a drained voter, no other voter counts on it.
+    func askToStop() -> StopAnswer
     /// The age of the lease; nil without one.
     func stalenessNanos(now: UInt64) -> UInt64?
     /// Suppression records, own writes that lack a majority, and domains on probation.

@@ -3,6 +3,7 @@
 //     /readyz                   an `allow` may be answered here, now
 //     /readyz?for=unsubscribe   an opt-out that comes now gets on to the disk here
 //     /readyz?for=voter         the first, and this node counts toward a majority
+//     /readyz?for=stop          the majority does not need this node (Cluster's StopAnswer)
 //
 // The node loop finds the first cause against it ten times a second and publishes its number; each
 // listener says it in words. A node loop that stands still publishes nothing, so the serving loops
@@ -88,5 +89,11 @@ extension HTTPAnswer {
         if let code = cause?.code { field("Quell-Code", code.rawValue) }
         let line = cause.map { "not ready: \($0.words)\n" } ?? "ready\n"
         send("text/plain; charset=utf-8", Array(line.utf8).span)
+    }
+
+    /// 200 or 503 for `for=stop`; the chart's preStop hook reads the first words.
+    package mutating func mayStop(_ isAllowed: Bool, because reason: String) {
+        start(isAllowed ? .ok : .unavailable)
+        send("text/plain; charset=utf-8", "\(isAllowed ? "may" : "must not") stop: \(reason)\n")
     }
 }

@@ -306,6 +306,7 @@ extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
     func missingNanos(of voter: NodeID, now: UInt64) -> UInt64 { 0 }
     func isAnybodyWaiting(now: UInt64) -> Bool { false }
     var unreadyAsVoter: Unready? { nil }
+    func askToStop() -> StopAnswer { .soleVoter }
     func publishedUnready(forOptOuts: Bool) -> Unready? { forOptOuts ? nil : unready }
     func stalenessNanos(now: UInt64) -> UInt64? { nil }
     func counts() -> (marks: Int, owed: Int, probations: Int) { (0, 0, 0) }

@@ -10,6 +10,10 @@ package import Wire
 
 extension AdminService {
     func ready(_ call: Call, into answer: inout HTTPAnswer) {
+        guard call.parameter("for") != Array("stop".utf8) else {
+            let stop: StopAnswer = monitor.askToStop()
+            return answer.mayStop(stop.mayStop, because: stop.reason)
+        }
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
         var cause: Unready? = monitor.publishedUnready(forOptOuts: forOptOuts)
         if cause == nil, call.parameter("for") == Array("voter".utf8) {

@@ -30,6 +30,8 @@ final class HealthWatch {
     private var ticks: UInt64 = 0
     /// The data files were deleted, or their disk was unmounted.
     private(set) var isDataMissing: Bool = false
+    private var drain: DrainState = .serving
+    private var drainedAt: RunningTime = .distantPast
 
     init(on node: NodeLoop) {
         self.node = node
@@ -90,10 +92,7 @@ final class HealthWatch {
     /// The findings about all nodes.
     var clusterReport: HealthReport {
         if node.isEvicted { return ownReport }
-        var reports: [NodeID: HealthReport] = [:]
-        for link in links where link.peer.holdsAll {
-            reports[link.peer.node] = node.notices.health(over: link.id)
-        }
+        let reports: [NodeID: HealthReport] = peerReports
         var whole: HealthReport
         if node.config.isCache {
             // An upstream node that is cut off reports all others as down.
@@ -106,6 +105,34 @@ final class HealthWatch {
         }
         whole.findings = HealthWatch.ordered(whole.findings)
         return whole
+    }
+
+    /// Tells the other voters that this node is about to stop.
+    func beginDrain() {
+        guard drain == .serving else { return }
+        (drain, drainedAt) = (.waiting, node.now().running)
+        node.notices.reportSoon()
+    }
+
+    /// Whether this node may stop; after a yes to a drained voter, no other voter counts on it.
+    func askToStop() -> StopAnswer {
+        guard !node.config.isCache else { return .notVoting }
+        let nanos: UInt64 = node.now().running.nanos(since: drainedAt)
+        let health = ClusterHealth(voters: node.voters, members: members(with: peerReports))
+        let answer: StopAnswer = health.stopAnswer(for: node.identity.nodeID, drainedNanos: nanos)
+        if answer.mayStop, drain == .waiting {
+            drain = .released
+            node.notices.reportSoon()
+        }
+        return answer
+    }
+
+    private var peerReports: [NodeID: HealthReport] {
+        var reports: [NodeID: HealthReport] = [:]
+        for link in links where link.peer.holdsAll {
+            reports[link.peer.node] = node.notices.health(over: link.id)
+        }
+        return reports
     }
 
     private func members(with reports: [NodeID: HealthReport]) -> [ClusterHealth.Member] {
@@ -140,6 +167,9 @@ final class HealthWatch {
         examineConfiguration(add)
         examineBackups(add)
         examineWork(add)
+        if node.voters.slot(of: node.identity.nodeID) != nil, let note = drain.note(of: name) {
+            found.append(note)
+        }
         return found + node.edgeFindings
     }
 

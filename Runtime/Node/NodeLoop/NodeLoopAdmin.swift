@@ -102,6 +102,8 @@ extension NodeLoop: NodeMonitor {
         return cause == .drained ? .stopping : cause ?? published.unready
     }
 
+    func askToStop() -> StopAnswer { healthWatch.askToStop() }
+
     func counts() -> (marks: Int, owed: Int, probations: Int) {
         (metrics.marks.now, holders?.owedCount ?? owedCount, probation.bounces.openCount)
     }

@@ -127,6 +127,7 @@ extension NodeLoop {
     func leaveBalancer() {
         log.notice("after SIGUSR1, the node fails its readiness checks until it restarts", [:])
         isLeavingBalancer = true
+        healthWatch.beginDrain()
         publishReadiness()
     }
 }

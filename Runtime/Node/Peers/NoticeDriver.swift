@@ -113,6 +113,9 @@ final class NoticeDriver {
     /// The latest health report that came over a connection.
     func health(over link: PeerLinkID) -> HealthReport? { profiles[link]?.health }
 
+    /// Makes the next tick send this node's report, without waiting for the next round.
+    func reportSoon() { nextRoundNanos = 0 }
+
     /// Once a tick; `server` has the connections to members, or to a cache node's upstream nodes.
     func tick(now: UInt64, over server: PeerServer?) {
         cacheLogs.tick(now: node.now().running)

@@ -210,7 +210,8 @@ extension Operation {
                 "for",
                 .text,
                 "With `unsubscribe`, test whether the node can store opt-outs. With `voter`, also "
-                    + "test whether it counts toward a majority."
+                    + "test whether it counts toward a majority. With `stop`, on the admin "
+                    + "listener, test instead whether the majority can do without it."
             )
         ],
         as: "text/plain"

@@ -543,6 +543,9 @@ final class PublicService: HTTPService {
     }
 
     private func ready(_ call: Call, into answer: inout HTTPAnswer) {
+        guard call.parameter("for") != Array("stop".utf8) else {
+            return answer.mayStop(false, because: "only the admin and metrics listeners can tell")
+        }
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
         let now: Instant = worker.now()
         var cause = worker.unready(forOptOuts ? worker.writability : worker.readiness)

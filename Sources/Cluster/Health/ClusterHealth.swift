@@ -32,10 +32,10 @@ public struct ClusterHealth: Sendable {
         }
     }
 
-    private let voters: VoterSet
-    private let members: [Member]
+    let voters: VoterSet
+    let members: [Member]
     /// The member in each voter slot, if it is alive.
-    private let living: [Member?]
+    let living: [Member?]
 
     /// `members` includes the judging node and every voter.
     public init(voters: VoterSet, members: [Member]) {
@@ -111,14 +111,14 @@ public struct ClusterHealth: Sendable {
         return one(.unseen, "no_report", "\(name) has not reported its health", next)
     }
 
-    private func votes(_ slot: Int) -> Bool {
+    func votes(_ slot: Int) -> Bool {
         guard let member = living[slot], member.isConnected else { return false }
         guard let report = member.report else { return member.hasConfirmed }
         return report.votingGeneration == voters.generation
     }
 
     /// Whether either of two voters reports that it has no connection to the other.
-    private func isCut(_ one: Int, _ other: Int) -> Bool {
+    func isCut(_ one: Int, _ other: Int) -> Bool {
         func lacks(_ from: Int, _ to: Int) -> Bool {
             guard let report = living[from]?.report, votes(from) else { return false }
             return !report.connectedVoters.contains(voters.slots[to].node)
@@ -233,7 +233,7 @@ public struct ClusterHealth: Sendable {
     }
 
     /// After `voters replace --by`, a slot keeps the name of the replaced node.
-    private func name(inSlot index: Int) -> String {
+    func name(inSlot index: Int) -> String {
         members.first { $0.id == voters.slots[index].node }?.name ?? voters.slots[index].name
     }
 
