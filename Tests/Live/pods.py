@@ -139,16 +139,19 @@ class Pods:
             return str(error)
         return "ready" if answer.status == 200 else answer.text
 
-    def pre_stop(self, name: str) -> None:
-        """Runs the preStop hook. Here the node is not process 1, so the hook gets its real ID."""
+    def pre_stop(self, name: str) -> subprocess.Popen[str]:
+        """Starts the preStop hook. The node is not process 1 here, so the hook gets its real ID."""
         *shell, script = self.spec(name)["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
         kill, rest = script.split(" 1;")
-        subprocess.run([*shell, f"{kill} {self.running[name].pid};{rest}"], check=True)
+        return subprocess.Popen(
+            [*dial.prefix(self.hosts[name]), *shell, f"{kill} {self.running[name].pid};{rest}"],
+            env={"PATH": "/usr/bin:/bin", "QUELL_METRICS_LISTEN": "0.0.0.0"},
+            stderr=subprocess.PIPE, text=True)
 
     def stop(self, name: str) -> int:
         """Runs the preStop hook, sends SIGTERM, and returns the exit code."""
         spec = self.spec(name)
-        self.pre_stop(name)
+        assert self.pre_stop(name).wait(timeout=DEADLINE) == 0
         self.running[name].terminate()
         code = self.running[name].wait(timeout=spec["terminationGracePeriodSeconds"])
         del self.running[name]

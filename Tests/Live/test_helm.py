@@ -1,7 +1,10 @@
 """The Helm chart: lint, the schemas of Kubernetes, and its pods as local processes (pods.py)."""
 
+import base64
 import os
+import re
 import shutil
+import ssl
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -70,6 +73,38 @@ def test_platform_values_reach_the_pods() -> None:
     assert only(parts, "PrometheusRule")["spec"]["groups"] == [
         group for name in ("alerts", "anomalies", "objectives")
         for group in yaml.safe_load((ROOT / f"Deploy/monitoring/{name}.yml").read_text())["groups"]]
+
+
+@pytest.mark.parametrize("voters, wait, delay", [
+    ({}, 600, 35), ({"stopWaitSeconds": 0, "readyDelaySeconds": 0}, 0, 0), ({"count": 1}, 0, 0),
+    ({"count": 5, "stopWaitSeconds": 2_000_000, "readyDelaySeconds": 9}, 2_000_000, 9)])
+def test_stop_wait_and_ready_delay(voters: Manifest, wait: int, delay: int) -> None:
+    """Cache nodes and a sole voter have neither. The hook's limit fits into the grace period."""
+    parts = render(USUAL | {"voters": voters})
+    for kind, expected in (("StatefulSet", (wait, delay)), ("Deployment", (0, 0))):
+        pod = only(parts, kind)["spec"]["template"]["spec"]
+        container = pod["containers"][0]
+        limit = re.search(r">= (\d+)", container["lifecycle"]["preStop"]["exec"]["command"][-1])
+        assert (int(limit[1]) if limit else 0,
+                container["readinessProbe"].get("initialDelaySeconds", 0)) == expected
+        assert pod["terminationGracePeriodSeconds"] == 25 + expected[0]
+
+
+def test_applications_get_the_voters() -> None:
+    """The notes name the Service first, unless the certificate may lack its name."""
+    def addresses(values: Manifest) -> list[str]:
+        done = helm("install", "--dry-run=client", "quell", values=USUAL | values)
+        return re.findall(r"//([\w.-]+)\.default\.svc:8100", done.stdout.partition("\nNOTES:")[2])
+    assert addresses({}) == ["quell-voters", "quell"]
+    assert addresses({"tls": {"internalSecret": "own"}}) == [
+        *(f"{name}.quell-nodes" for name in VOTERS), "quell"]
+    parts = render(USUAL)
+    (service,) = (part["spec"] for part in parts
+                  if (part["kind"], part["metadata"]["name"]) == ("Service", "quell-voters"))
+    assert service["selector"] == only(parts, "StatefulSet")["spec"]["selector"]["matchLabels"]
+    assert "publishNotReadyAddresses" not in service
+    pem = base64.b64decode(only(parts, "Secret")["data"]["tls.crt"]).decode()
+    assert b"quell-voters.default.svc" in ssl.PEM_cert_to_DER_cert(pem)
 
 
 def overlaid(defaults: Manifest, values: Manifest) -> Manifest:
@@ -219,7 +254,7 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     run_forwarder(pods)
 
     # A terminating pod fails the balancer's health check, and still stores opt-outs.
-    pods.pre_stop("quell-0")
+    assert pods.pre_stop("quell-0").wait(timeout=DEADLINE) == 0
     for path in ("/readyz?for=unsubscribe", "/readyz", "/readyz?for=voter"):
         eventually(lambda path=path: "stopping" in pods.probe("quell-0", path=path), path)
     done = pods.forwarded("quell-0", "quell", "suppress", "bo@example.com", "--stream", "marketing")
@@ -231,7 +266,17 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     pods.start("quell-0")
     eventually(lambda: pods.probe("quell-0", path="/readyz") == "ready", "it has caught up")
     assert "does not count as a voter" in pods.probe("quell-0")
+
+    # Meanwhile, another voter's hook waits until its limit, or until the repair.
+    pods.install(values | {"voters": {"stopWaitSeconds": 3}})
+    limited = pods.pre_stop("quell-2")
+    pods.install(values)
+    patient = pods.pre_stop("quell-2")
+    assert "stopWaitSeconds has passed; must not stop" in limited.communicate(timeout=DEADLINE)[1]
+    assert limited.returncode != 0 and patient.poll() is None
     ok(pods, "quell", "voters", "replace", "quell-0")
+    assert patient.wait(timeout=DEADLINE) == 0 and pods.stop("quell-2") == 0
+    pods.start("quell-2")
     ready(pods, *VOTERS)
 
     # A revocation starts a backup at once; the new volume has none from before the opt-out.

@@ -47,6 +47,13 @@ voters:
   count: 3
   # Before you lower `count`, remove the last pods with `quell voters remove`, and list them here.
   removed: []
+  # Seconds that a terminating voter keeps voting, after preStopSeconds, while the majority needs
+  # it. The grace period grows by as much. With 0, it does not wait.
+  stopWaitSeconds: 600
+  # Seconds before a started voter can become ready, so that an update continues only once the other
+  # nodes can resolve its new address. Allow more than your DNS caches keep an answer. A sole voter
+  # has no delay.
+  readyDelaySeconds: 35
   storage:
     # To change it later, see "Grow the volumes" in Docs/operating/docker-kubernetes.md.
     size: 20Gi

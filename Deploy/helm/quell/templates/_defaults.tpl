@@ -5,7 +5,7 @@ List each key that the first chart (0.3.0) lacks; Tests/Live/test_helm.py fails 
 stay out: one of those is missing only if the operator has removed it with `null`. */}}
 {{- define "quell.addedValues" -}}
 image: {digest: ""}
-voters: {removed: []}
+voters: {removed: [], stopWaitSeconds: 600, readyDelaySeconds: 35}
 forwarders: {}
 metrics: {alerts: false, alertsLabels: {}}
 podLabels: {}

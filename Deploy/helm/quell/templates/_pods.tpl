@@ -47,6 +47,22 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* A script that waits while the majority needs this voter, for at most the given seconds. The
+image has no HTTP client. Any other answer ends the wait: that of an earlier release, or none. If
+time runs out, the script fails, so that Kubernetes records the event FailedPreStopHook. */}}
+{{- define "quell.waitForMajority" -}}
+refusal() {
+  exec 3<>"/dev/tcp/${QUELL_METRICS_LISTEN:-127.0.0.1}/8107" || return
+  printf 'GET /readyz?for=stop HTTP/1.0\r\n\r\n' >&3
+  timeout 10 grep '^must not stop' <&3
+}
+SECONDS=0
+while reason=`refusal`; do
+  if ((SECONDS >= {{ . }})); then echo "voters.stopWaitSeconds has passed; $reason" >&2; exit 3; fi
+  sleep 1
+done
+{{- end }}
+
 {{/* The pod of a node. Takes the root, the values of its role, and that role's own configuration
 keys, key files, readiness path, mounts and volumes. */}}
 {{- define "quell.node" -}}
@@ -72,9 +88,14 @@ keys, key files, readiness path, mounts and volumes. */}}
   {{- $_ := set $config "insecure_listen" true -}}
 {{- end -}}
 {{- range $layer := list .config $values.config }}{{ range $key, $value := $layer }}{{ $_ := set $config $key $value }}{{ end }}{{ end -}}
+{{- /* Cache nodes and a sole voter have no majority to protect. */ -}}
+{{- $stopWait := 0 }}{{ $readyDelay := 0 -}}
+{{- if and (not .config.storage_mode) (gt (int $values.voters.count) 1) -}}
+  {{- $stopWait = int $values.voters.stopWaitSeconds }}{{ $readyDelay = int $values.voters.readyDelaySeconds -}}
+{{- end -}}
 {{ include "quell.pod" .root }}
 {{- /* A node needs up to 10 seconds after SIGTERM. */}}
-terminationGracePeriodSeconds: {{ add $values.preStopSeconds 20 }}
+terminationGracePeriodSeconds: {{ add $values.preStopSeconds $stopWait 20 }}
 {{- with .role.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -113,6 +134,10 @@ containers:
       failureThreshold: {{ eq (get $config "damaged_data_action") "wait" | ternary 864000 1800 }}
     readinessProbe:
       httpGet: {path: {{ .ready | quote }}, port: metrics}
+      {{- /* Not minReadySeconds: an update of `Parallel` pods does not wait for that. */}}
+      {{- with $readyDelay }}
+      initialDelaySeconds: {{ . }}
+      {{- end }}
       periodSeconds: 2
       failureThreshold: 2
     livenessProbe:
@@ -124,7 +149,12 @@ containers:
     but keeps serving. As process 1, an earlier release ignores the signal. */}}
     lifecycle:
       preStop:
-        exec: {command: [sh, -c, "kill -USR1 1; sleep {{ int $values.preStopSeconds }}"]}
+        {{- $drain := printf "kill -USR1 1; sleep %d" (int $values.preStopSeconds) }}
+        {{- if $stopWait }}
+        exec: {command: [bash, -c, {{ print $drain "\n" (include "quell.waitForMajority" $stopWait) | quote }}]}
+        {{- else }}
+        exec: {command: [sh, -c, {{ quote $drain }}]}
+        {{- end }}
     resources: {{- toYaml .role.resources | nindent 6 }}
     volumeMounts:
       - {name: data, mountPath: /var/lib/quell}

@@ -12,7 +12,7 @@ type: kubernetes.io/tls
 {{- with (lookup "v1" "Secret" .Release.Namespace $secret).data }}
 data: {{- toYaml . | nindent 2 }}
 {{- else }}
-{{- $hosts := list $name (print $name "-optouts") }}
+{{- $hosts := list $name (print $name "-voters") (print $name "-optouts") }}
 {{- range until 5 }}{{ $hosts = append $hosts (printf "%s-%d.%s-nodes" $name . $name) }}{{ end }}
 {{- $names := list "localhost" }}
 {{- range $hosts }}

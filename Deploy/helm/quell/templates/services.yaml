@@ -1,6 +1,20 @@
 {{- include "quell.defaults" . -}}
 {{- $name := include "quell.name" . }}
-# For senders: the pods that may return `allow`.
+{{- if include "quell.ownsVotersService" . }}
+# For applications: the ready voters, which serve every route.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-voters
+  labels: {{- include "quell.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "quell.voters" . | nindent 4 }}
+  ports:
+    - {name: http, port: 8100}
+    - {name: resp, port: 8102}
+---
+{{- end }}
+# For bulk checks: all pods that may return `allow`, including cache nodes.
 apiVersion: v1
 kind: Service
 metadata:
