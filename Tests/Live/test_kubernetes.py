@@ -1,20 +1,32 @@
-"""Installs and upgrades the Helm chart against a real API server (`make release-check`)."""
+"""The Helm chart with real controllers, Services and DNS (`make release-check`)."""
 
 import json
 import re
+import ssl
+import time
 
-import pytest
+from quell_client import Client
 
-from cluster import ROOT, eventually
-from control_plane import control_plane
+from cluster import ROOT, address, eventually, outlast
+from control_plane import on_kubernetes
+from helm_release import CHART, Release
 
 MANUAL = (ROOT / "Docs" / "operating" / "docker-kubernetes.md").read_text()
+VOTERS = [f"quell-{n}" for n in range(5)]
+ENDLESS = "voters.stopWaitSeconds=86400"
+"""With this limit, a voter that waits without need fails the test."""
 VALUES = {
     "publicUrl": "https://unsubscribe.example.com", "priorityClassName": "mail",
     "podLabels": {"team": "mail"}, "extraEnv": [{"name": "TZ", "value": "UTC"}],
     "voters": {"count": 5, "storage": {"size": "20480Mi", "className": "growable"}},
-    "metrics": {"alerts": True, "podMonitor": True},
+    "metrics": {"alerts": True, "podMonitor": True}, "image": {"tag": "missing"},
     "settings": {"tenants": {"acme": {"streams": {"marketing": {"topics": ["news"]}}}}}}
+
+
+def commands(heading):
+    """The commands in a section of the guide."""
+    section = MANUAL.partition(f"# {heading}\n")[2].partition("\n#")[0]
+    return re.findall(r"^\$ ((?:.*\\\n)*.*)", section, re.M)
 
 
 def resource(version, kind, name, **fields):
@@ -44,64 +56,182 @@ PLATFORM = [
         "csi": {"driver": "disks.example.com", "volumeHandle": str(n)}}) for n in range(5))]
 
 
-@pytest.mark.integration
-def test_install_upgrade_shrink_and_grow(tmp_path, full):
+@on_kubernetes
+def test_install_upgrade_shrink_and_grow(kube):
     """No upgrade deletes a voter unasked, and the manual's commands grow the volumes."""
-    if not full:
-        pytest.skip("starts a Kubernetes control plane; run `make release-check`")
-    values = tmp_path / "values.yaml"
+    ok, shell, values = kube.ok, kube.shell, kube.folder / "values.yaml"
     values.write_text(json.dumps(VALUES))
-    (tmp_path / "platform.json").write_text("".join(map(json.dumps, PLATFORM)))
-    chart = f"quell Deploy/helm/quell --values {values}"
+    (kube.folder / "platform.json").write_text("".join(map(json.dumps, PLATFORM)))
+    chart = f"quell {CHART} --values values.yaml"
 
-    with control_plane(tmp_path) as shell:
-        def ok(script):
-            done = shell(script)
-            assert done.returncode == 0, done
-            return done.stdout
+    def listed(kind):
+        items = json.loads(ok(f"kubectl get {kind} -o json"))["items"]
+        return {item["metadata"]["name"]: item for item in items}
 
-        def listed(kind):
-            items = json.loads(ok(f"kubectl get {kind} -o json"))["items"]
-            return {item["metadata"]["name"]: item for item in items}
+    def pods():
+        return {name: pod["metadata"]["uid"] for name, pod in listed("pods").items()
+                if name in VOTERS}
 
-        def pods():
-            return {name: pod["metadata"]["uid"] for name, pod in listed("pods").items()}
+    ok("kubectl apply -f platform.json")
+    ok("kubectl wait --for condition=established crd --all")
+    ok("kubectl create service clusterip quell-voters --tcp=80")
+    assert "quell-voters is not part of this release" in ok(f"helm install {chart}")
+    eventually(lambda: len(pods()) == 5 and all(
+        claim["status"]["phase"] == "Bound" for claim in listed("pvc").values()),
+        "five pods with their volumes", every=1)
+    assert listed("pods")["quell-0"]["spec"]["priority"] == 1000
+    assert "QuellChecksUnknown" in json.dumps(listed("prometheusrules"))
+    certificate = listed("secrets")["quell-internal-tls"]["data"]
+    ok(f"helm upgrade {chart} --set bootstrap=false")
+    assert listed("secrets")["quell-internal-tls"]["data"] == certificate
 
-        ok(f"kubectl apply -f {tmp_path}/platform.json")
-        ok("kubectl wait --for condition=established crd --all")
-        ok(f"helm install {chart}")
-        eventually(lambda: len(pods()) == 5 and all(
-            claim["status"]["phase"] == "Bound" for claim in listed("pvc").values()),
-            "five pods with their volumes", every=1)
-        assert listed("pods")["quell-0"]["spec"]["priority"] == 1000
-        assert "QuellChecksUnknown" in json.dumps(listed("prometheusrules"))
-        certificate = listed("secrets")["quell-internal-tls"]["data"]
-        ok(f"helm upgrade {chart} --set bootstrap=false")
-        assert listed("secrets")["quell-internal-tls"]["data"] == certificate
+    for more, missing in (("", "quell-3 quell-4"), (",voters.removed={quell-4}", "quell-3")):
+        done = shell(f"helm upgrade {chart} --set 'voters.count=3{more}'")
+        assert done.returncode and f"`quell voters remove {missing}`" in done.stderr, done
+    assert listed("statefulsets")["quell"]["spec"]["replicas"] == 5
+    three = {**VALUES["voters"], "count": 3, "removed": ["quell-3", "quell-4"]}
+    values.write_text(json.dumps({**VALUES, "voters": three}))
+    ok(f"helm upgrade {chart}")
+    eventually(lambda: len(pods()) == 3, "three pods", every=1)
 
-        for more, missing in (("", "quell-3 quell-4"), (",voters.removed={quell-4}", "quell-3")):
-            done = shell(f"helm upgrade {chart} --set 'voters.count=3{more}'")
-            assert done.returncode and f"`quell voters remove {missing}`" in done.stderr, done
-        assert listed("statefulsets")["quell"]["spec"]["replicas"] == 5
-        three = {**VALUES["voters"], "count": 3, "removed": ["quell-3", "quell-4"]}
-        values.write_text(json.dumps({**VALUES, "voters": three}))
-        ok(f"helm upgrade {chart}")
-        eventually(lambda: len(pods()) == 3, "three pods", every=1)
+    three["storage"] = {"size": "40Gi", "className": "growable"}
+    values.write_text(json.dumps({**VALUES, "voters": three}))
+    done = shell(f"helm upgrade {chart}")
+    assert done.returncode and "Grow the volumes" in done.stderr, done
+    patch, orphan, upgrade = commands("Grow the volumes")
+    ok(patch)
+    before = pods()
+    ok(orphan)
+    assert pods() == before, "deleting the StatefulSet must not delete a pod"
+    ok(upgrade)
+    template = listed("statefulsets")["quell"]["spec"]["volumeClaimTemplates"][0]
+    for claim in (template, *(listed("pvc")[f"data-quell-{n}"] for n in range(3))):
+        assert claim["spec"]["resources"]["requests"]["storage"] == "40Gi"
+    eventually(lambda: sum("ownerReferences" in pod["metadata"] for name, pod
+                           in listed("pods").items() if name in VOTERS) == 3, "adopted", every=1)
 
-        three["storage"] = {"size": "40Gi", "className": "growable"}
-        values.write_text(json.dumps({**VALUES, "voters": three}))
-        done = shell(f"helm upgrade {chart}")
-        assert done.returncode and "Grow the volumes" in done.stderr, done
-        section = MANUAL.partition("## Grow the volumes")[2].partition("\n## ")[0]
-        commands = re.findall(r"^\$ ((?:.*\\\n)*.*)", section, re.M)
-        assert len(commands) == 3
-        ok(commands[0])
-        before = pods()
-        ok(commands[1])
-        assert pods() == before, "deleting the StatefulSet must not delete a pod"
-        ok(commands[2].replace("values.yaml", str(values)))
-        template = listed("statefulsets")["quell"]["spec"]["volumeClaimTemplates"][0]
-        for claim in (template, *(listed("pvc")[f"data-quell-{n}"] for n in range(3))):
-            assert claim["spec"]["resources"]["requests"]["storage"] == "40Gi"
-        eventually(lambda: sum("ownerReferences" in pod["metadata"]
-                               for pod in listed("pods").values()) == 3, "adopted", every=1)
+
+@on_kubernetes
+def test_healthy_updates_with_a_dns_cache(kube):
+    """Each voter returns at a new address, which the others resolve up to 30 seconds later."""
+    release = Release(kube)
+    kube.cache_dns(30)
+    with release.no_request_fails("helm upgrade"):
+        old = kube.pods
+        release.upgrade(f"--set bootstrap=false,{ENDLESS}")
+        release.wait_until_replaced(old, VOTERS[:3])
+    with release.no_request_fails("two voters deleted together"):
+        old = kube.pods
+        kube.ok("kubectl delete pod quell-1 quell-2 --wait=false")
+        release.wait_until_replaced(old, VOTERS[1:3])
+
+
+@on_kubernetes
+def test_update_while_a_voter_is_down(kube):
+    """Kubernetes deletes the last voter regardless. The second update's image cannot be pulled."""
+    release = Release(kube, voters={"stopWaitSeconds": 86400, "readyDelaySeconds": 0})
+    release.lose("quell-0", with_volume=True)
+    eventually(lambda: "voter" in kube.pods["quell-0"].probed, "quell-0 does not vote")
+    with release.no_request_fails("an update that waits for the repair"):
+        old = kube.pods
+        release.upgrade("--set voters.stopWaitSeconds=60")
+        eventually(old["quell-2"].deleted.is_set, "the deletion")
+        outlast(15)
+        assert old["quell-2"].is_running()
+        kube.ok("quell voters replace quell-0", "quell-1")
+        release.wait_until_replaced(old, VOTERS[:3])
+
+    release.lose("quell-0")
+    last = kube.pods["quell-2"]
+    with release.no_request_fails("until the hook's limit"):
+        began = time.monotonic()
+        release.upgrade("--set image.tag=missing")
+        outlast(60, since=began)
+    eventually(lambda: not last.is_running(), "the limit")
+    assert last.hook_code == 3
+
+
+@on_kubernetes
+def test_five_voters(kube):
+    """Growing as the guide says, an update within Helm's default timeout, and two voters down."""
+    release, old = Release(kube), kube.pods
+    five = f"--set voters.count=5,bootstrap=false,{ENDLESS}"
+    release.upgrade(five)
+    eventually(lambda: kube.shell("quell voters add quell-3 quell-4", "quell-0").returncode == 0,
+               "five voters", every=2)
+    release.wait_until_replaced(old, VOTERS)
+    kube.cache_dns(30)
+    with release.no_request_fails("helm upgrade --wait"):
+        old = kube.pods
+        release.upgrade(five + ",podAnnotations.update=second --wait")
+        release.wait_until_replaced(old, VOTERS)
+    release.lose("quell-0")
+    release.lose("quell-1")
+    with release.no_request_fails("a restart while two are down"):
+        old = kube.pods
+        kube.ok("kubectl rollout restart statefulset quell")
+        eventually(old["quell-4"].deleted.is_set, "the deletion")
+        outlast(15)
+        assert old["quell-4"].is_running()
+        kube.held.remove("quell-0")
+        release.wait_until_replaced(old, ["quell-4"])
+
+
+@on_kubernetes
+def test_services(kube):
+    """The address in the notes serves every route, and workers leave a pod that is cut off."""
+    release = Release(kube, voters={"readyDelaySeconds": 0})
+    url, bulk = re.findall(r"https://[\w-]+\.default\.svc:8100", release.notes)
+
+    def every_route_works():
+        for _ in range(30):
+            with Client([url], release.key, tls=release.tls) as client:
+                assert client.preferences(address(), stream="marketing")
+                client.history(address())
+    every_route_works()
+
+    workers = [Client([bulk], release.key, tls=release.tls) for _ in range(30)]
+
+    def unknowns():
+        return sum(one.check(address(), stream="marketing").is_unknown for one in workers)
+    assert unknowns() == 0
+    cache = next(pod for name, pod in kube.pods.items() if "-caches-" in name
+                 and kube.ok("ss -Htn state established sport = :8100", name))
+    kube.ok("nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; };"
+            "add rule ip cut in th dport 8103 drop; add rule ip cut in th sport 8103 drop'",
+            cache.name)
+    eventually(lambda: not cache.is_ready, "the cache pod leaves the Service")
+    release.wait_until_served()
+    unknowns()
+    assert unknowns() == 0
+
+    release.lose("quell-1")
+    every_route_works()
+
+
+@on_kubernetes
+def test_upgrade_from_0_7_0_stop_and_start(kube):
+    """The old certificate stays until it is renewed, and no voter waits in a full stop."""
+    kube.ok(f"git -C '{ROOT}' archive --prefix old/ 1e75f19 Deploy | tar x")
+    release, reader, old = Release(kube, f"old/{CHART}"), address(), kube.pods
+    assert release.opt_out(reader) == "stored"
+    upgrade = f"helm upgrade quell {CHART} --reuse-values --set bootstrap=false,{ENDLESS}"
+    notes = kube.ok(upgrade)
+    assert "https://quell-0.quell-nodes.default.svc:8100" in notes
+    assert "https://quell-voters" not in notes
+    release.wait_until_replaced(old, VOTERS[:3])
+
+    for command in commands("Renew the certificate"):
+        kube.ok(command)
+    assert "https://quell-voters.default.svc:8100" in kube.ok(upgrade)
+    release.tls = ssl.create_default_context(cafile=kube.folder / "ca.crt")
+
+    old = kube.pods
+    kube.ok("kubectl scale statefulset quell --replicas 0")
+    eventually(lambda: not any(old[name].is_alive() for name in VOTERS[:3]), "a full stop")
+    kube.cache_dns(30)
+    kube.ok("kubectl scale statefulset quell --replicas 3")
+    release.wait_until_replaced(old, VOTERS[:3])
+    eventually(lambda: release.check(reader, "quell-voters") == "deny", "the opt-out")
+    kube.ok("helm uninstall quell")
+    eventually(lambda: not any(pod.is_running() for pod in kube.pods.values()), "no pod runs")
