@@ -1,4 +1,7 @@
-"""The recovery pages work as they are written, on machines with the shipped unit's paths."""
+"""The recovery pages work as they are written, on machines with the shipped unit's paths.
+
+Tests/Live/test_literal_playbooks.py covers a restore on empty machines.
+"""
 
 import contextlib
 import os
@@ -93,7 +96,7 @@ class Machine:
         eventually(has_cluster, f"{self.name} belongs to a cluster")
 
     def until_done(self, line):
-        """Repeats a command that the node refuses until the other nodes have caught up."""
+        """Repeats a command that the node refuses until it has noticed which voters are gone."""
         eventually(lambda: self.run(line).returncode == 0, line, every=0.3)
 
     def decisions(self, *people):
@@ -148,7 +151,7 @@ def add_two_voters(n1, machine):
         shutil.copy(n1.etc / "keys/cluster.key", other.etc / "keys")
         other.type(init.replace("n2", other.name).replace("z2", f"z{other.name[1]}"))
         other.type(start)
-    n1.until_done(add)
+    n1.type(add)
     eventually(lambda: n1.type(show).count("seated") == 3, "three voters", every=0.3)
     return others
 
@@ -161,7 +164,7 @@ def resume_sending(n1):
     n1.type(show, codes=(0, 1))
     n1.env["QUELL_API_KEY"] = n1.type(add_key).strip()
     n1.type(load)
-    n1.until_done(*step(5))
+    n1.type(*step(5))
     eventually(lambda: n1.decisions(DI) == ["allow"], "sending has resumed")
 
 
@@ -206,21 +209,11 @@ def test_the_only_node_is_damaged(machine):
 
 
 @pytest.mark.slow
-def test_all_disks_are_lost_and_then_a_majority(machine):
-    """The steps of restore.md on empty machines, and then those of majority.md."""
-    old, n1 = found(machine("n1")), machine("n1")
-    click(old, ADA)
-    old.type("quell backup --to backups")
-    old.node.kill()
-    for name in ("backups", "recovery.key"):
-        (old.dir / name).rename(n1.dir / name)
-    n1.api_key = old.api_key
-    for line in step(1) + step(2):
-        n1.type(line)
+def test_a_survivor_continues(machine):
+    """The steps of majority.md."""
+    n1 = found(machine("n1"))
     others = add_two_voters(n1, machine)
-    resume_sending(n1)
-    assert n1.decisions(ADA, CY) == ["deny"] * 2
-
+    click(n1, ADA)
     for other in others:
         other.node.kill()
     click(n1, BO)
