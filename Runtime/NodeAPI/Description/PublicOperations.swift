@@ -52,15 +52,15 @@ extension PublicRoute: DescribedRoutes {
                 "Suppress an address, or a whole domain.",
                 query: [.receipt],
                 json: .aboutAddressOrDomain(
-                    ["stream": .nameOrAll],
+                    ["stream": SenderFields.suppressedStream],
                     optional: [
-                        "topic": Shape.text.orNull, "reason": .reason.orNull,
-                        "until": Shape.text.orNull, "ref": Shape.ref.orNull,
-                        "tag": Shape.tag.orNull, "occurred_at": .any,
+                        "topic": Shape.text.orNull, "reason": SenderFields.suppressionReason,
+                        "until": SenderFields.until, "ref": Shape.ref.orNull,
+                        "tag": Shape.tag.orNull, "occurred_at": SenderFields.occurredAt,
                     ]
                 ),
                 answer: .object(
-                    ["id": .text, "durability": .words(["quorum", "local"])],
+                    ["id": .text, "durability": SenderFields.durability],
                     optional: ["until": .time, "note": .text, "receipt": .text]
                 ),
                 .notFound,
@@ -73,12 +73,15 @@ extension PublicRoute: DescribedRoutes {
                 json: .aboutAddressOrDomain(
                     [
                         "stream": .nameOrAll, "reason": .reason,
-                        "evidence": .evidence,
+                        "evidence": SenderFields.evidence,
                     ],
-                    optional: ["topic": Shape.text.orNull, "observed": .observed.orNull]
+                    optional: ["topic": Shape.text.orNull, "observed": SenderFields.observed]
                 ),
                 answer: .object(
-                    ["covered": .count, "left": .list(.text), "stopped_by": .list(.stop)],
+                    [
+                        "covered": .count, "left": .list(.text),
+                        "stopped_by": SenderFields.stoppingRecords,
+                    ],
                     optional: ["already": .count]
                 ),
                 .notFound,
@@ -274,8 +277,9 @@ extension Operation {
         json: .object(
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
             optional: [
-                "topic": Shape.text.orNull, "message": .any, "tag": Shape.tag.orNull,
-                "attributes": .attributes, "preview": Shape.flag.orNull,
+                "topic": SenderFields.topic, "message": SenderFields.message,
+                "tag": Shape.tag.orNull, "attributes": SenderFields.attributes,
+                "preview": SenderFields.preview,
             ]
         ),
         answer: .checked,
@@ -290,14 +294,15 @@ extension Operation {
         json: .object(
             ["stream": .nameOrAll, "addresses": .list(.text, 1, Limits.batchAddressesCount)],
             optional: [
-                "topic": Shape.text.orNull, "refs": Shape.list(Shape.ref.orNull).orNull,
-                "message": .any, "tag": Shape.text.orNull, "attributes": .attributes,
+                "topic": SenderFields.topic, "refs": SenderFields.refs,
+                "message": SenderFields.message, "tag": Shape.text.orNull,
+                "attributes": SenderFields.attributes,
             ]
         ),
         answer: .object(
             [
-                "results": .list(.prepared), "class": .words(["marketing", "transactional"]),
-                "staleness_ms": Shape.count.orNull, "node": .text,
+                "results": .list(.prepared), "class": SenderFields.streamClass,
+                "staleness_ms": SenderFields.staleness, "node": .text,
             ],
             optional: ["statement": .text]
         ),
@@ -383,8 +388,6 @@ extension Shape {
     /// What a sender calls somebody.
     static let ref = pattern("^[^@\\x00-\\x1f\\x7f]{1,64}$")
     static let filledText = Shape(["type": .string("string"), "minLength": .integer(1)])
-    static let evidence = object(["method": filledText]).named("Evidence")
-    fileprivate static let observed = list(text, 1, Suppression.Limits.observedIDsCount)
     fileprivate static let optOutForm = object(
         [:],
         optional: [
@@ -423,33 +426,34 @@ extension Shape {
     fileprivate static let incompleteRecord: Shape = object([
         "stream": text.orNull, "topic": text.orNull, "reason": text, "id": text.orNull,
     ])
-    private static let mailHeaders = object(
-        ["List-Unsubscribe": text, "List-Unsubscribe-Post": text],
-        optional: ["List-Id": text, "CFBL-Address": text, "CFBL-Feedback-ID": text]
-    ).named("MailHeaders")
     fileprivate static let link = object(
-        ["token": text, "url": text, "headers": mailHeaders],
+        ["token": text, "url": text, "headers": SenderFields.headers],
         optional: ["return_path": text]
     ).named("UnsubscribeLink")
-    private static let decision = words(["allow", "deny", "unknown"]).named("Decision")
     private static let result = object(
-        ["address": text, "decision": decision, "reason": text.orNull, "since": time.orNull],
-        optional: ["not_before": time, "rule": text, "rule_reason": text.orNull]
+        [
+            "address": text, "decision": SenderFields.decision, "reason": SenderFields.denialReason,
+            "since": time.orNull,
+        ],
+        optional: [
+            "not_before": SenderFields.notBefore, "rule": text,
+            "rule_reason": SenderFields.ruleReason,
+        ]
     ).named("CheckResult")
     fileprivate static let prepared = object(
         [
-            "address": text, "decision": decision, "reason": text.orNull, "since": time.orNull,
-            "recipient": text.orNull,
+            "address": text, "decision": SenderFields.decision, "reason": SenderFields.denialReason,
+            "since": time.orNull, "recipient": text.orNull,
         ],
         optional: [
-            "not_before": time, "also": list(text), "url": text, "headers": mailHeaders,
-            "return_path": text, "rule": text, "rule_reason": text.orNull,
+            "not_before": SenderFields.notBefore, "also": SenderFields.also,
+            "url": SenderFields.url, "headers": SenderFields.headers,
+            "return_path": SenderFields.returnPath, "rule": text,
+            "rule_reason": SenderFields.ruleReason,
         ]
     ).named("PrepareResult")
-    /// Of all addresses, or of each.
-    fileprivate static let attributes: Shape = either(anyObject.orNull, list(anyObject.orNull))
     fileprivate static let checked = object(
-        ["results": list(result), "staleness_ms": count.orNull, "node": text],
+        ["results": list(result), "staleness_ms": SenderFields.staleness, "node": text],
         optional: ["statement": text]
     )
     private static let tally = object(["count": count, "line": count]).named("RowCount")

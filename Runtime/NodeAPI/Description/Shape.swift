@@ -118,6 +118,9 @@ package struct Shape: Sendable {
     /// The same shape under a name, which generated clients give to its type.
     func named(_ name: String) -> Shape { with(["title": .string(name)]) }
 
+    /// The same shape with a description, which a named shape must have in every place.
+    func described(_ text: String) -> Shape { with(["description": .string(text)]) }
+
     /// The same shape with further keywords.
     func with(_ keywords: KeyValuePairs<String, JSONValue>) -> Shape {
         Shape(json: .object((JSONValue.object(keywords).members ?? []) + (json.members ?? [])))

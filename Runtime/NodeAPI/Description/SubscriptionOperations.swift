@@ -20,9 +20,8 @@ extension Operation {
         json: .object(
             ["address": .address, "stream": .name, "topics": .topicChoices],
             optional: [
-                "version": Shape.text.orNull, "ref": Shape.ref.orNull,
-                "evidence": Shape.evidence.orNull,
-                "lift": Shape.list(.words(["complaint", "manual"])).orNull,
+                "version": SenderFields.observedVersion, "ref": Shape.ref.orNull,
+                "evidence": SenderFields.evidence.orNull, "lift": SenderFields.lift,
             ],
             isClosed: true
         ),
@@ -107,11 +106,12 @@ extension Shape {
     ]).named("TopicChoices")
 
     fileprivate static let preferences = object([
-        "version": text, "stream": text, "allowed": flag, "stopped_by": list(text),
+        "version": SenderFields.version, "stream": text, "allowed": flag,
+        "stopped_by": SenderFields.stoppingReasons,
         "topics": list(
             object([
                 "name": text, "title": text, "description": text.orNull, "hidden": flag,
-                "allowed": flag, "stopped_by": list(text),
+                "allowed": flag, "stopped_by": SenderFields.stoppingReasons,
             ]).named("TopicPreference")
         ),
     ]).named("Preferences")

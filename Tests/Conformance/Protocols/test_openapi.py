@@ -131,6 +131,29 @@ def test_schemas_have_names_and_operations_tags(described, listener):
     assert {"Problem", "CheckResult", "SuppressionRecord"} <= schemas.keys()
 
 
+def test_fields_that_senders_can_misread_are_described(described):
+    """A generated client shows these sentences, and its users may read nothing else."""
+    check = "decision not_before reason rule_reason topic message attributes staleness_ms "
+    wanted = {
+        ("/v1/check", "post"): check + "preview",
+        ("/v1/prepare", "post"): check + "headers url return_path class also refs",
+        ("/v1/suppressions", "post"): "reason stream until occurred_at durability",
+        ("/v1/consents", "post"): "observed evidence stopped_by",
+        ("/v1/preferences", "put"): "version lift stopped_by"}
+
+    def explained(part):
+        if isinstance(part, list):
+            part = dict(enumerate(part))
+        if isinstance(part, dict):
+            yield from (name for name, one in part.get("properties", {}).items()
+                        if "description" in one)
+            for one in part.values():
+                yield from explained(one)
+    paths = resolved_paths(described, "public")
+    for (path, method), names in wanted.items():
+        assert set(names.split()) - set(explained(paths[path][method])) == set(), path
+
+
 def unsaid(value, schema, place):
     """Members of an answer that its schema does not name; one without members may have any."""
     for one in schema.get("anyOf", []):
