@@ -3,6 +3,7 @@
 // A code without an entry, such as a mailbox provider's own, gets the meaning of its middle number.
 
 import FunctionKit
+import Suppression
 
 extension BounceStatus {
     init?(stored bytes: [UInt8]) {
@@ -13,7 +14,23 @@ extension BounceStatus {
     /// The code as a mail server writes it.
     var code: String { raw < 1_000 ? "\(raw)" : "\(raw / 10_000).\(subject).\(raw % 1_000)" }
 
-    var meaning: String {
+    /// Explains a bounce; Quell's finding comes first if the code alone suggests another one.
+    ///
+    /// Quell also reads the reply's wording: Yahoo reports a missing mailbox with 552.
+    func meaning(storedAs reason: Reason) -> String {
+        let isHard: Bool = reason == .hardBounce
+        guard isHard != reportsInvalidAddress else { return standardMeaning }
+        let finding: String =
+            isHard ? "the mailbox or its domain does not exist" : "the failure may be temporary"
+        return "\(finding); the code alone means: \(standardMeaning)"
+    }
+
+    private var reportsInvalidAddress: Bool {
+        raw < 1_000
+            ? [521, 556].contains(raw) : subject == 1 && [1, 2, 3, 6, 10].contains(raw % 1_000)
+    }
+
+    private var standardMeaning: String {
         guard raw >= 1_000 else { return meaningOfReply }
         return switch (subject, raw % 1_000) {
         case (1, 1): "the mailbox does not exist"

@@ -305,7 +305,7 @@ extension JSONWriter {
             if one.liftedMillis == 1 { field("lifted_unseen", true) }
             if let status = one.bounceStatus {
                 field("bounce_status", status.code)
-                field("bounce_meaning", status.meaning)
+                field("bounce_meaning", status.meaning(storedAs: one.key.reason))
             }
             if let text = tenant.text(of: one.feedback, one.key.feedbackKey) {
                 field("feedback", String(decoding: text, as: UTF8.self))

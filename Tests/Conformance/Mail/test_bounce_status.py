@@ -55,6 +55,19 @@ def test_the_most_specific_code_is_kept(
     assert statuses(api, who) == [stored]
 
 
+@pytest.mark.parametrize("reply, meaning", [
+    ("550 5.1.1 user unknown", "the mailbox does not exist"),
+    ("552 5.2.2 over quota", "the mailbox is full"),
+    ("552 1 Requested mail action aborted, mailbox not found",
+     "the mailbox or its domain does not exist; the code alone means: there is not enough storage"),
+    ("450 4.1.1 user unknown",
+     "the failure may be temporary; the code alone means: the mailbox does not exist")])
+def test_the_explanation_agrees_with_the_reason(api: Api, reply: str, meaning: str) -> None:
+    who = address()
+    by_webhook(api, who, reply)
+    assert api.ok("GET", f"/v1/history?address={who}")["history"][0]["bounce_meaning"] == meaning
+
+
 def test_each_event_of_a_batch_has_its_own_code(api: Api) -> None:
     left, full, bare, now = address(), address(), address(), int(time.time())
     events = [{"event": "spamreport", "email": left, "status": "5.1.1"},
