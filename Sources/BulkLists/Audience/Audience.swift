@@ -177,26 +177,36 @@ struct AudienceFiles {
     /// Hashes of the addresses that a rule denied; another row's attributes may allow them.
     private var denied: Set<Int> = []
 
+    /// Deletes what an earlier run left in a folder, unless it is the list; `-` is standard input.
+    static func removeAll(in folder: String, except list: String) throws(Failure) {
+        let input: String = list == "-" ? "/dev/stdin" : list
+        let paths: [String] = allNames.map { "\(folder)/\($0)" }
+        let parts: [String] = paths.map { $0 + ".part" }
+        let isRefused: Bool =
+            Files.isSame(paths[0], list) || parts.contains { Files.isSame($0, input) }
+        guard !isRefused else {
+            throw Failure(.usage, "\(list): --into would overwrite it; choose another directory")
+        }
+        let disk: FileManager = FileManager.default
+        for old in paths + parts where disk.fileExists(atPath: old) && !Files.isSame(old, input) {
+            do { try disk.removeItem(atPath: old) } catch {
+                throw Failure(.configuration, "\(folder): cannot be written; check the folder")
+            }
+        }
+    }
+
     /// - Parameters:
     ///   - folder: made if it is not there.
-    ///   - list: the file that is read.
     ///   - columns: the attributes that the next run needs too.
-    /// - Throws: a folder that cannot be written, or would lose the list.
-    init(_ folder: String, from list: String, columns: [AttributeColumn]) throws(Failure) {
+    /// - Throws: a folder that cannot be written.
+    init(_ folder: String, columns: [AttributeColumn]) throws(Failure) {
         self.folder = folder
         self.columns = columns
         let paths = AudienceFiles.allNames.map { "\(folder)/\($0)" }
-        for path in [paths[0]] + paths.map({ $0 + ".part" }) where Files.isSame(path, list) {
-            throw Failure(.usage, "\(list): --into would overwrite it; choose another directory")
-        }
         let disk = FileManager.default
         do {
             try disk.createDirectory(atPath: folder, withIntermediateDirectories: true)
             for path in paths {
-                for old in [path, path + ".part"]
-                where disk.fileExists(atPath: old) && !Files.isSame(old, list) {
-                    try disk.removeItem(atPath: old)
-                }
                 let mode = [FileAttributeKey.posixPermissions: 0o600]
                 guard disk.createFile(atPath: path + ".part", contents: nil, attributes: mode),
                     let file = FileHandle(forWritingAtPath: path + ".part")

@@ -22,7 +22,7 @@ struct Check: ParsableCommand {
 
             A recipient whom the list itself shows as opted out is denied. If Quell cannot tell \
             which value of a column means opt-out, it exits with code 64; pass --where, --only or \
-            --all.
+            --all. With --strict, a pipe is read to its end first, and judged as a file is.
 
             Without --topic, the check covers the whole stream; with --stream '*', it covers all \
             mail. A recipient who opted out of any part of that mail is denied.
@@ -122,10 +122,12 @@ struct Check: ParsableCommand {
     }
 
     func run() throws {
+        if let file, let into { try AudienceCheck.removeEarlierResults(in: into, except: file) }
         let doors = try target.publicDoors()
         if let file {
             let list: ListFile = try ListFile(file, choice)
             defer { withExtendedLifetime(list) {} }
+            if rows.strict { try list.storePipe() }
             return try ask(doors, list.path)
         }
         let asked = try Given.addresses(addresses, file: file).map(\.text)

@@ -1,12 +1,13 @@
 """`quell check --file`: a list of any length, split into whom to write to and whom not."""
 
 import json
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from api import Api
-from cluster import Cluster, address, eventually, quell
+from cluster import BINARY, DEADLINE, Cluster, address, eventually, quell
 
 NAMES = ("may-send.txt", "must-not.txt", "ask-again.txt")
 
@@ -138,3 +139,35 @@ def test_it_goes_on_at_other_nodes(three, tmp_path):
     done, (send, stop, again) = split(three, file, tmp_path / "three")
     assert done.returncode == 2 and not send and stop == [f"{stopped}\tunsubscribe"], done
     assert len(again) == 1_999 and "some results are unknown" in done.stderr
+
+
+def check_in_shell(api, folder, command):
+    """Runs a shell command in which CHECK splits a list into the directory `split`."""
+    check = f"'{BINARY}' check --stream marketing --into split --cluster '{api.node.cluster.file}'"
+    return subprocess.run(["bash", "-c", command.replace("CHECK", check)], cwd=folder, env={},
+                          capture_output=True, text=True, timeout=DEADLINE, check=False)
+
+
+@pytest.mark.parametrize("command", [
+    "CHECK --file list", "CHECK --file - < list", "cat list | CHECK --strict --file -",
+    "gzip < list | CHECK --strict --file -", "CHECK --strict --file <(cat list)"])
+def test_a_later_row_denies_an_earlier_one(api, tmp_path, command):
+    stays, left = address(), address()
+    (tmp_path / "list").write_text(
+        f"email,status\n{left},subscribed\n{stays},subscribed\n{left},unsubscribed\n")
+    done = check_in_shell(api, tmp_path, command)
+    assert done.returncode == 1, done
+    assert (tmp_path / "split" / NAMES[0]).read_text().split() == [stays]
+
+
+@pytest.mark.parametrize("command, kept", [
+    ("CHECK --file absent", []), ("CHECK --file cut.xlsx", []), ("CHECK --file list --sheet 2", []),
+    ("cat cut.xlsx | CHECK --file -", []), ("CHECK --file list --cluster absent", []),
+    ("CHECK --file split/ask-again.txt --sheet 2", NAMES[2:]),
+    ("CHECK --file - --sheet 2 < split/may-send.txt", NAMES[:1])])
+def test_a_failed_run_deletes_earlier_results_but_not_its_input(api, tmp_path, command, kept):
+    (tmp_path / "list").write_text(address() + "\n")
+    (tmp_path / "cut.xlsx").write_bytes(b"PK\x03\x04cut")
+    assert check_in_shell(api, tmp_path, "CHECK --file list").returncode == 0
+    assert check_in_shell(api, tmp_path, command).returncode > 2
+    assert [name for name in NAMES if (tmp_path / "split" / name).exists()] == list(kept)
