@@ -610,6 +610,10 @@ extension Call {
         options.refusesDryRun = true
         options.isVerbatim = try isSwitchedOn("verbatim")
         options.takesAll = try isSwitchedOn("all")
+        options.hasContacts = try isSwitchedOn("contacts")
+        guard !options.hasContacts || !options.takesAll else {
+            throw Refused(.badRequest, "`all` would suppress the subscribers among the `contacts`.")
+        }
         options.allowsErasure = try isSwitchedOn("allow_erasure")
         options.isStrict = try isSwitchedOn("strict")
         func text(of name: StaticString) -> String? {

@@ -22,8 +22,8 @@ public struct ListRow: Equatable, Sendable {
     ///
     /// Well-formed UTF-8, no blanks around it, and not yet known to be an address.
     public let address: Range<Int>
-    /// A second spelling of the person before it, in case that is who was meant: suppress both,
-    /// count one.
+    /// A second spelling of the person before it, in case that is who was meant, or a second reason
+    /// from the same row: suppress both, count one.
     public var isAlternative: Bool = false
     /// Why; nil when the row gives no reason that can be read.
     public let reason: Reason?

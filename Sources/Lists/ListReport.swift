@@ -127,6 +127,9 @@ extension ListStates {
         guard isAmbiguous else { return nil }
         let open: [StateColumn] = active.filter(needsChoice(column:))
             .prefix(ListLimits.namedColumns).map { columns[$0] }
+        if stateless.count > 0, !open.contains(where: \.findings.hasUnknown) {
+            return .needsChoice(statelessRefusal(isWhole: isWhole))
+        }
         if open.isEmpty { return blockListDoubt.map { .needsChoice($0) } }
         let parts: [String] = open.map { column in
             var values: [String] = column.counts { $0.count }.map { value in
@@ -144,23 +147,63 @@ extension ListStates {
         let isGuess: Bool = open.contains { (column: StateColumn) -> Bool in
             column.values.contains { $0.state.verdict == .unknown && column.isLikelyOptOut($0) }
         }
-        let caution: String =
-            isGuess && !options.isAudience
-            ? " Leave out any value that only means unconfirmed: suppressions are permanent." : ""
+        var caution: String = likelyChoiceSuppressesAll ? " That suppresses every row." : ""
+        if isGuess, !options.isAudience {
+            caution +=
+                " Leave out any value that only means unconfirmed: suppressions are permanent."
+        }
         let lead: String =
             likelyChoice.map { "For the most likely reading, \($0).\(caution) Otherwise pass" }
             ?? "Pass"
         let condition: String = open.map { $0.condition("where", options, "VALUE") }
             .joined(separator: " ")
-        let all: String =
-            options.isAudience ? "none of these values is an opt-out" : "every row is an opt-out"
+        var all: String = ", or \(options.spelled("all")) if "
+        var ignored: String = ""
+        if options.isAudience {
+            all += "none of these values is an opt-out"
+        } else if options.hasContacts {
+            all = ""
+        } else {
+            all += "every row is an opt-out, which suppresses them all"
+            if !isChosen { ignored = "; rows that then show no subscription are suppressed" }
+        }
         return .needsChoice(
             "cannot tell which rows are opt-outs: \(among)\(parts.joined(separator: "; ")). "
                 + "\(lead) \(condition) for each value that means opt-out (* for any value, "
-                + "nothing for an empty cell), or \(options.spelled("all")) if \(all). "
+                + "nothing for an empty cell)\(all). "
                 + "If a column says nothing about opt-outs, pass "
-                + options.spelled("ignore-column", "COLUMN")
+                + options.spelled("ignore-column", "COLUMN") + ignored
         )
+    }
+
+    /// Why a list of contacts is refused for its rows without a state.
+    private func statelessRefusal(isWhole: Bool) -> String {
+        let kinds: [StateRole.Kind] = [.status, .stopsIfYes, .allowsIfYes, .stopDate, .stopReason]
+        let names: [String] = active.map { columns[$0] }
+            .filter { kinds.contains($0.role.kind) || !$0.wanted.isEmpty }
+            .prefix(ListLimits.namedColumns).map { "`\($0.name)`" }
+        let cause: String =
+            names.isEmpty
+            ? "Quell finds no column that shows one"
+            : "there, \(names.joined(separator: ", ")) \(names.count == 1 ? "is" : "are") empty "
+                + "or not recognized"
+        return "\(options.spelled("contacts")) needs a subscription state in every row, but line "
+            + "\(stateless.firstLine) has none (\(stateless.count) of "
+            + "\(isWhole ? "" : "the first ")\(rows(rowsCount))): \(cause). Check the export for a "
+            + "missing, empty or renamed column. If a column that is filled in every row shows who "
+            + "opted out, pass \(options.spelled("where", "COLUMN=VALUE")) for each such value"
+    }
+
+    /// Whether an import with the flags of `likelyChoice` would skip none of the rows so far.
+    private var likelyChoiceSuppressesAll: Bool {
+        if options.isAudience { return false }
+        let open: [Int] = active.filter(needsChoice(column:))
+        let selected: [Int] = open.filter { !isLikelyUnrelated(column: $0) }
+        guard selected.isEmpty else {
+            return selected.contains { columns[$0].values.allSatisfy(columns[$0].isLikelyOptOut) }
+        }
+        return !isChosen && !options.hasContacts
+            && !active.contains { !open.contains($0) && columns[$0].findings.hasAllow }
     }
 
     /// How to deny the other rows of an audience in which `only` names the subscribers.
@@ -358,6 +401,7 @@ extension PeopleReader {
             "the end date is not kept, even if it has passed, so the suppression is permanent. "
                 + "Only the reasons `soft_bounce` and `pause` expire"
         )
+        warn(objections, "the row's opt-out, complaint or block is stored as a second record")
         warn(skippedEntries, CSVTable.skippedEntryWarning)
         warn(
             widened,

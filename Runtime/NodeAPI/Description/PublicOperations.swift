@@ -348,6 +348,7 @@ extension Operation {
             Parameter("where", .text, "`COLUMN=VALUE`: a value that means opt-out. Repeatable."),
             Parameter("only", .text, "Like `where`, but no other value counts. Repeatable."),
             Parameter("ignore_column", .text, "A column that is not read. Repeatable."),
+            Parameter("contacts", .flag, "The list has subscribers: refuse a row without a state."),
             Parameter("strict", .flag, "Refuse the list if a doubtful column could matter."),
             Parameter("stream_column", .text, "The column of each row's stream, or `none`."),
             Parameter("topic_column", .text, "The column of each row's topic, or `none`."),

@@ -21,6 +21,8 @@ package struct ImportOptions {
     let format: ListReader.Format?
     /// Which rows are opt-outs.
     let choices: RowChoices
+    /// The list also contains subscribers, so every row needs a state.
+    let hasContacts: Bool
     /// Skips rows that are older than the recipient's consent.
     let skipResubscribed: Bool
     /// The start time of an import of this list that is to be undone.
@@ -44,6 +46,7 @@ package struct ImportOptions {
         refColumn: String?,
         format: ListReader.Format?,
         choices: RowChoices,
+        hasContacts: Bool,
         skipResubscribed: Bool,
         undo: String?,
         restart: Bool,
@@ -59,6 +62,7 @@ package struct ImportOptions {
         self.refColumn = refColumn
         self.format = format
         self.choices = choices
+        self.hasContacts = hasContacts
         self.skipResubscribed = skipResubscribed
         self.undo = undo
         self.restart = restart

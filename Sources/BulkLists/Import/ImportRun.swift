@@ -126,7 +126,9 @@ package struct ImportRun {
         let leftOutCount: Int = total.resubscribed.count + (download?.echoesCount ?? 0)
         guard total.people + leftOutCount > 0 || options.undo != nil else {
             let hasSkipped = decisions.all.contains { !$0.isSuppressed }
-            let advice = hasSkipped ? "; if every row is an opt-out, pass --all" : ""
+            let advice: String =
+                hasSkipped && !options.hasContacts
+                ? "; if every row is an opt-out, pass --all, which suppresses them all" : ""
             throw Failure(
                 .rejectedRows,
                 "\(options.file): contains no recipient to suppress; read as \(summary)\(advice)"
@@ -148,6 +150,7 @@ package struct ImportRun {
             column: options.column,
             ref: options.refColumn,
             format: options.format,
+            hasContacts: options.hasContacts,
             choices: choices
         )
         let skipsResubscribed = options.skipResubscribed

@@ -5,7 +5,8 @@
 //                                                     reads in half the time; `ref` only where the
 //                                                     sender names its column
 //                 or the columns of `quell export --addresses`, if the list has those
-//     spellings   the same: a second reading of an address that somebody may have meant
+//     spellings   the same: a second reading of an address that somebody may have meant, or a
+//                 second reason from the same row
 //     exported    NDJSON, as `quell export` writes it: digests, each with its stream and topic
 //
 // A row is counted by its first reading alone; the second ones travel apart, so that a node which

@@ -9,6 +9,8 @@ struct JSONReader: Sendable {
     private var values: JSONCutter
     private var row: JSONRow
     var people: PeopleReader
+    /// Even a row with nothing but an address must be judged.
+    private let hasContacts: Bool
 
     /// The member of the first address.
     var addressName: String? { row.addressName }
@@ -16,6 +18,7 @@ struct JSONReader: Sendable {
     init(_ shape: JSONShape, _ options: ListOptions, isUTF8: Bool, _ people: PeopleReader) {
         lines = shape.isLines ? RowCutter(separator: nil) : nil
         values = JSONCutter(shape)
+        hasContacts = options.hasContacts
         var people = people
         row = JSONRow(options, isUTF8: isUTF8, &people.states)
         self.people = people
@@ -94,7 +97,9 @@ struct JSONReader: Sendable {
         _ line: Int,
         _ batch: inout ListBatch
     ) {
-        if !people.isObserving, people.states.active.isEmpty, let place = row.plain(bytes, range) {
+        if !people.isObserving, people.states.active.isEmpty, !hasContacts,
+            let place = row.plain(bytes, range)
+        {
             people.states.addPlain(1)
             return batch.append(bytes.extracting(place), line: line)
         }

@@ -199,6 +199,7 @@ struct PeopleReader: Sendable {
     private(set) var wildcards = ListTally()
     private(set) var widened: ListTally = ListTally()
     private(set) var inferredBlocks: ListTally = ListTally()
+    private(set) var objections: ListTally = ListTally()
     private(set) var withoutLatest: ListTally = ListTally()
     private(set) var droppedEnds: ListTally = ListTally()
     var skippedEntries: ListTally = ListTally()
@@ -233,9 +234,13 @@ struct PeopleReader: Sendable {
         if isObserving {
             createdAt.observe(text.extracting(cells[.createdAt]))
             until.observe(text.extracting(cells[.until]))
-            if !isNamedExport, text.extracting(cells[.address]).contains(UInt8(ascii: "@")) {
-                _ = states.judge(cells)
+            var hasPerson: Bool = text.extracting(cells[.address]).contains(UInt8(ascii: "@"))
+            if !hasPerson, states.options.hasContacts {
+                found.removeAll(keepingCapacity: true)
+                AddressCell.read(text.extracting(cells[.address]), into: &found)
+                hasPerson = !found.isEmpty
             }
+            if !isNamedExport, hasPerson { _ = states.judge(cells, line: line) }
             return
         }
         let address = text.extracting(cells[.address])
@@ -259,22 +264,15 @@ struct PeopleReader: Sendable {
         }
         let exception: Reason? = cells.exception
         let isJudged: Bool = person == nil && exception == nil
-        let state = isJudged ? states.judge(cells) : RowState(isOptOut: !isAudience)
+        let state = isJudged ? states.judge(cells, line: line) : RowState(isOptOut: !isAudience)
         if states.isAmbiguous { return ambiguousLine = ambiguousLine ?? line }
         guard state.isOptOut || isAudience else { return batch.skipped.add(line: line) }
         var reason = exception ?? reason(cells, line, &batch, otherwise: state.reason)
         if person == nil, !cells.isAddressExport { reason = states.lasting(reason) }
-        if reason == .manual, person == nil, isInferredBlock(cells) {
-            reason = .unsubscribe
-            inferredBlocks.add(line: line)
-        }
-        if reason == nil, isJudged, states.options.reason ?? .imported == .imported {
-            // Any other stop in the row may be a deliberate block, which an unsubscribe is not.
-            if isForEssentialStream(cells), Set(states.reasonsOfStops) == [.unsubscribe] {
-                reason = .unsubscribe
-            } else if states.options.isForAllMail, states.reasonsOfStops.contains(.manual) {
-                inferredBlocks.add(line: line)
-            }
+        if isJudged, reason == nil || reason == .manual {
+            let places: [Range<Int>] =
+                reason == nil ? [] : [cells[.reason]] + cells.states.map(\.place)
+            reason = guarded(reason, cells, places, line) { $0.reasonsOfStops }
         }
         var date = cells[.createdAt]
         if person == nil, !isAudience, reason == .erasure, !states.options.allowsErasure {
@@ -315,6 +313,10 @@ struct PeopleReader: Sendable {
         var attributes: Range<Int>?
         if let place = cells.attributes { attributes = batch.append(text.extracting(place)) }
         let isStopped = isAudience && state.isOptOut
+        var second: SecondRecord?
+        if isJudged, !isAudience, !cells.states.isEmpty {
+            second = secondRecord(cells, beside: reason, createdAt, line, &batch)
+        }
         func append(_ place: Range<Int>, isAlternative: Bool = false) {
             batch.rows.append(
                 ListRow(
@@ -331,10 +333,89 @@ struct PeopleReader: Sendable {
                     attributes: attributes
                 )
             )
+            guard let second else { return }
+            batch.rows.append(
+                ListRow(
+                    line: line,
+                    address: place,
+                    isAlternative: true,
+                    reason: second.reason,
+                    createdAtMillis: second.createdAtMillis,
+                    ref: ref,
+                    scope: second.scope
+                )
+            )
         }
         if isPlain { return append(batch.append(address)) }
         if person != nil { return append(0..<0) }
         for one in found { append(batch.append(one.bytes.span), isAlternative: one.isAlternative) }
+    }
+
+    private typealias SecondRecord = (
+        reason: Reason, createdAtMillis: UInt64?, scope: ExportedScope?
+    )
+
+    /// What the row's strongest objection would store by itself; nil if `first` preserves it.
+    private mutating func secondRecord(
+        _ cells: RowCells,
+        beside first: Reason?,
+        _ firstMillis: UInt64?,
+        _ line: Int,
+        _ batch: inout ListBatch
+    ) -> SecondRecord? {
+        let usual: Reason = states.options.reason ?? .imported
+        guard let objection = states.objection(beside: first ?? usual) else { return nil }
+        var reason: Reason =
+            guarded(objection.reason, cells, [objection.place], line) { _ in
+                objection.reasonsOfColumns
+            } ?? usual
+        if reason.isBounce || reason.mayExpire || reason == .erasure {
+            // The caller's reason cannot preserve an objection. It does explain a mere `blocked`.
+            guard objection.reasonsOfColumns.contains(where: { $0 ?? .imported != .imported })
+            else { return nil }
+            reason = .unsubscribe
+        }
+        guard reason != first ?? usual else { return nil }
+        objections.add(line: line)
+        var millis: UInt64?
+        for place in objection.dates {
+            guard case .millis(let own) = createdAt.read(cells.text.span.extracting(place)) else {
+                continue
+            }
+            millis = max(millis ?? 0, own)
+        }
+        if millis == nil, !states.hasDateOfBounce(cells) { millis = firstMillis }
+        guard cells.hasScope else { return (reason, millis, nil) }
+        // The warning counts rows, not records.
+        let counted: ListTally = widened
+        defer { widened = counted }
+        return (reason, millis, scope(of: cells, reason, line, &batch))
+    }
+
+    /// The reason to store, given that a guess must not block transactional mail.
+    ///
+    /// `places` are the cells that may name the reason, and `reasonsOfColumns` returns the reasons
+    /// that the names of the stopping columns give.
+    private mutating func guarded(
+        _ reason: Reason?,
+        _ cells: RowCells,
+        _ places: [Range<Int>],
+        _ line: Int,
+        reasonsOfColumns: (ListStates) -> [Reason?]
+    ) -> Reason? {
+        if reason == .manual, isInferredBlock(cells, places) {
+            inferredBlocks.add(line: line)
+            return .unsubscribe
+        }
+        guard reason == nil, states.options.reason ?? .imported == .imported else { return reason }
+        // Any other stop in the row may be a deliberate block, which an unsubscribe is not.
+        if isForEssentialStream(cells), Set(reasonsOfColumns(states)) == [.unsubscribe] {
+            return .unsubscribe
+        }
+        if states.options.isForAllMail, reasonsOfColumns(states).contains(.manual) {
+            inferredBlocks.add(line: line)
+        }
+        return nil
     }
 
     /// The stream and topic of a row that names them, unless the caller's stream outranks a guess.
@@ -405,14 +486,15 @@ struct PeopleReader: Sendable {
     }
 
     /// Whether only a synonym of `manual` would block all mail, including password resets.
-    private func isInferredBlock(_ cells: RowCells) -> Bool {
+    private func isInferredBlock(_ cells: RowCells, _ places: [Range<Int>]) -> Bool {
         let text: Span<UInt8> = cells.text.span
         let isForAllMail: Bool =
             cells.hasScope && !cells.hasOnlyTopic
             ? cells.text[cells[.stream]].elementsEqual("*".utf8) : states.options.isForAllMail
         guard isForAllMail, states.options.reason != .manual else { return false }
-        for place in [cells[.reason]] + cells.states.map(\.place)
-        where CellWord.letters(text.extracting(place)) == "manual" { return false }
+        for place in places where CellWord.letters(text.extracting(place)) == "manual" {
+            return false
+        }
         return true
     }
 

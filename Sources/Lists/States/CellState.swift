@@ -29,6 +29,8 @@ struct CellState: Equatable, Sendable {
     private(set) var isFirm: Bool = false
     /// The cell is empty, 0 or `false`; set only in a `related` column.
     private(set) var isBlank: Bool = false
+    /// The cell is a list of suppressions in which a bounce outranks a manual block.
+    private(set) var listsBlock: Bool = false
 
     /// The cell allows mail, or has a word that would in a status column.
     var suggestsSubscriber: Bool { verdict == .allow || form == .allowWord }
@@ -73,6 +75,7 @@ struct CellState: Equatable, Sendable {
             if case .reason(let found) = ReasonCell.read(text.utf8.span) { reasons.append(found) }
         }
         reason = reasons.min { $0.precedence < $1.precedence }
+        listsBlock = reason == .hardBounce && reasons.contains(.manual)
     }
 
     private mutating func readWord(_ cell: Span<UInt8>, _ kind: StateRole.Kind) {

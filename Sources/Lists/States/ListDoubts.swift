@@ -6,7 +6,8 @@
 extension ListStates {
     /// Whether the rows so far cannot be read without a guess.
     var isAmbiguous: Bool {
-        active.contains(where: needsChoice(column:)) || refusesDoubts && possibleBlockColumn != nil
+        stateless.count > 0 || active.contains(where: needsChoice(column:))
+            || refusesDoubts && possibleBlockColumn != nil
             || options.mayBeInverted && rowsCount >= sampleCount
                 && columns.contains(where: \.isInverted)
     }

@@ -6,7 +6,8 @@
 //
 // The decision depends on the row alone. The counts of earlier rows only tell whether the list is
 // ambiguous, in which case reading stops until the caller passes `all` or a condition. With
-// exclusive conditions, a row is an opt-out exactly if one of them matches.
+// exclusive conditions, a row is an opt-out exactly if one of them matches. In a list of contacts,
+// a row without a state makes the list ambiguous.
 
 internal import Suppression
 
@@ -21,10 +22,12 @@ struct RowState {
 
 /// The state columns of one list.
 struct ListStates: Sendable {
-    private struct Cell: Sendable {
+    struct Cell: Sendable {
         let column: Int
         let value: Int
         let state: CellState
+        /// Where the cell is in the row's text.
+        let place: Range<Int>
     }
 
     let options: ListOptions
@@ -36,6 +39,8 @@ struct ListStates: Sendable {
     private(set) var rowsCount: Int = 0
     /// Rows in which no column stops or allows mail.
     private(set) var silentCount: Int = 0
+    /// Rows of a list of contacts that show neither an opt-out nor a subscription.
+    private(set) var stateless: ListTally = ListTally()
     /// Rows that no cell decided.
     private(set) var unmarked: (suppressed: Int, skipped: Int) = (0, 0)
     /// Rows that no column stops and no condition selects.
@@ -50,7 +55,8 @@ struct ListStates: Sendable {
     var unseenIgnored: [String]
     /// The list has rows with addresses, so it is no export of Quell.
     private var hasPeople: Bool = false
-    private var cells: [Cell] = []
+    /// The cells of the row that was judged last.
+    private(set) var cells: [Cell] = []
 
     init(_ options: ListOptions) {
         self.options = options
@@ -74,7 +80,7 @@ struct ListStates: Sendable {
 
     /// Whether further rows could make the list ambiguous, or show a column that is missing so far.
     var needsSurvey: Bool {
-        if options.mayBeInverted { return true }
+        if options.mayBeInverted || options.hasContacts { return true }
         if options.isStrict, options.isExclusive,
             columns.contains(where: { !$0.unseenWanted.isEmpty })
         {
@@ -107,7 +113,10 @@ struct ListStates: Sendable {
         column.wanted = wanted.map { $0.lowercased() }
         column.isPresent = isPresent
         if options.isAudience, role.isActivity { column.role.optOutSign = nil }
-        if !options.isAudience { column.role.reasonOfStop = role.reason(ofStopIn: name) }
+        if !options.isAudience {
+            column.role.reasonOfStop = role.reason(ofStopIn: name)
+            column.role.isAboutDelivery = StateRole.isAboutDelivery(name)
+        }
         if role.kind == .ignored || role.kind == .unfamiliar {
             if !wanted.isEmpty {
                 column.role.kind = role.kindIfAnswers ?? .related
@@ -130,6 +139,7 @@ struct ListStates: Sendable {
         isSettled = true
         active = active.filter(reads)
         sampleCount = rowsCount
+        stateless = ListTally()
         (rowsCount, silentCount, openCount, unselectedCount, unmarked) = (0, 0, 0, 0, (0, 0))
     }
 
@@ -166,7 +176,7 @@ struct ListStates: Sendable {
     }
 
     /// Decides a row, and counts it.
-    mutating func judge(_ row: RowCells) -> RowState {
+    mutating func judge(_ row: RowCells, line: Int) -> RowState {
         hasPeople = true
         rowsCount += 1
         readCells(row)
@@ -203,6 +213,13 @@ struct ListStates: Sendable {
             cause = unknown ?? allow
         }
         if isOpen { noteOpenRow(isOptOut: result.isOptOut) }
+        if isOpen, options.hasContacts {
+            let isNamed: Bool = cells.contains {
+                !columns[$0.column].wanted.isEmpty && $0.state.form != .empty
+            }
+            let isSubscribed: Bool = allow != nil && !result.isOptOut && !options.isExclusive
+            if !isNamed, !isSubscribed { stateless.add(line: line) }
+        }
         tally(cause, isOptOut: result.isOptOut)
         return result
     }
@@ -236,7 +253,7 @@ struct ListStates: Sendable {
             }
             let value: Int = columns[column].count(text)
             let state: CellState = columns[column].values[value].state
-            cells.append(Cell(column: column, value: value, state: state))
+            cells.append(Cell(column: column, value: value, state: state, place: place))
         }
     }
 
@@ -283,7 +300,7 @@ struct ListStates: Sendable {
     }
 
     /// `bounced` or `suppressed` does not: the reason beside it says of which kind it is.
-    private func stopsForGood(_ cell: Cell) -> Bool {
+    func stopsForGood(_ cell: Cell) -> Bool {
         let column: StateColumn = columns[cell.column]
         let value: StateColumn.Value = column.values[cell.value]
         guard value.isMatch || stops(cell), cell.state.form != .reply else { return false }
@@ -308,7 +325,7 @@ struct ListStates: Sendable {
     }
 
     /// `state=disabled` beside a subscription: the customer may just have no login.
-    private func mayDescribeAccount(_ cell: Cell) -> Bool {
+    func mayDescribeAccount(_ cell: Cell) -> Bool {
         columns[cell.column].role.kind == .region && cell.state.reason == nil
     }
 

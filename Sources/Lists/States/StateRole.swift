@@ -67,6 +67,8 @@ struct StateRole: Equatable, Sendable {
     var isAttribute: Bool = false
     /// What `reason(ofStopIn:)` returns for the column; set by `ListStates`.
     var reasonOfStop: Reason?
+    /// What `isAboutDelivery(_:)` returns for the column; set by `ListStates`.
+    var isAboutDelivery: Bool = false
     /// The name leaves no doubt that the column is about a subscription or a consent.
     var isClear: Bool = false
     /// What an unfamiliar column is if it holds `true` and `false`: `marketing_on` may be a date.
@@ -138,6 +140,13 @@ struct StateRole: Equatable, Sendable {
             "disiscri",
         ]
         return stems.contains { letters.contains($0) } ? .unsubscribe : nil
+    }
+
+    /// Whether a name speaks only of failed delivery, as `email_invalid` and `cleaned_at` do.
+    static func isAboutDelivery(_ name: String) -> Bool {
+        let letters: String = CellWord.letters(name.utf8.span)
+        return ["bounc", "invalid", "undeliver", "clean"].contains { letters.contains($0) }
+            && !["unsub", "complain"].contains { letters.contains($0) }
     }
 
     /// Whether a name is about another channel, billing or tracking.

@@ -25,6 +25,9 @@ struct Import: ParsableCommand {
             --ignore-column, --only or --all to decide. --strict also refuses a list that would \
             only get a warning about such a column.
 
+            A row that shows no state is suppressed, as in a plain list of opt-outs. If the list \
+            also contains subscribers, pass --contacts: such a row then refuses the whole list.
+
             Rejected rows are printed with their line numbers and cause exit code 65. All other \
             rows are stored durably.
 
@@ -38,7 +41,7 @@ struct Import: ParsableCommand {
               quell import unsubscribed.csv --dry-run
               quell import unsubscribed.csv --stream marketing --topic news --strict
               quell import bounces.ndjson --stream '*' --reason hard_bounce
-              quell import contacts.csv --stream marketing --where consent_code=B
+              quell import contacts.csv --stream marketing --contacts --where consent_code=B
               quell import blocklist.csv --stream marketing --only active=true
               quell import marks.ndjson
               quell import --undo 68677a1c40e5b3d2
@@ -73,6 +76,8 @@ struct Import: ParsableCommand {
     @Option(name: .long, help: "Input format: csv or ndjson. (default: detected)")
     var format: String?
     @OptionGroup var rows: RowChoiceOptions
+    @Flag(name: .long, help: "The list also contains subscribers; refuse it if a row has no state.")
+    var contacts: Bool = false
     @Flag(
         name: .long,
         help: "Let a row's reason, such as GDPR, erase the recipient's data; cannot be undone."
@@ -137,6 +142,15 @@ struct Import: ParsableCommand {
         return choices
     }
 
+    func validate() throws {
+        guard !contacts || !rows.all else {
+            throw ValidationError("--all would suppress the subscribers in a list of --contacts.")
+        }
+        guard !contacts || service == nil else {
+            throw ValidationError("--contacts does not apply to --service, which lists opt-outs.")
+        }
+    }
+
     mutating func run() throws {
         if let undo, path == nil, ImportUndoByID(self) == nil {
             throw ValidationError(
@@ -159,7 +173,7 @@ struct Import: ParsableCommand {
         let list: ListFile = try ListFile(file, choice)
         defer { withExtendedLifetime(list) {} }
         if let match { try list.match(match) }
-        if rows.strict { try list.storePipe() }
+        if rows.strict || contacts { try list.storePipe() }
         path = list.path
         let options: ImportOptions = try options(file: file, stream: stream, topic: topic)
         if dryRun {
@@ -209,6 +223,7 @@ struct Import: ParsableCommand {
             refColumn: refColumn,
             format: try listFormat(),
             choices: choices,
+            hasContacts: contacts,
             skipResubscribed: skipResubscribed,
             undo: undo,
             restart: restart,

@@ -210,6 +210,8 @@ def test_import(quell, tmp_path):
     file = tmp_path / "contacts.csv.gz"
     file.write_bytes(gzip.compress(f"email,plan\n{bob},none\n{cy},none\n{kept},paid\n".encode()))
     assert quell.import_list(file, **NEWS, where="plan=none")[:3] == (1, 1, 0)
+    with pytest.raises(QuellError, match="subscription state"):
+        quell.import_list(file, **NEWS, contacts=True)
     assert [one.may_send for one in quell.check_many([ann, bob, cy, kept], **NEWS)] == [
         False, False, False, True]
     with pytest.raises(QuellError, match="400"):

@@ -202,7 +202,7 @@ def test_hashed_rows_keep_their_other_columns(api: Api, tmp_path: Path) -> None:
     done = run(api, "import", hashes, "--match", audience)
     assert done.returncode == 65 and f"{hashes}:7: " in done.stderr, done
     assert decisions(api, bounced, stays, plain) == ["deny", "allow", "deny"]
-    assert api.marks(bounced)[0]["reason"] == "hard_bounce"
+    assert {mark["reason"] for mark in api.marks(bounced)} == {"hard_bounce", "unsubscribe"}
 
 
 def test_hashes_that_cannot_be_matched(tmp_path: Path) -> None:

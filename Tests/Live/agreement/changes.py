@@ -361,12 +361,18 @@ def import_list(tenant, node, people, stream, topic, reason, bad_rows=()):
         path += "&copy_to_stream=true"
         rows = "email,stream,topic,reason,since,until\n" + "".join(
             f"{who},elsewhere,*,{reason},,\n" for who in (*people, *OTHERS))
+    has_bounced = bad_rows and reason == "unsubscribe"
+    if has_bounced:
+        rows = "email,status,reason\n" + "".join(
+            f"{who},unsubscribed,hard bounce\n" for who in (*bad_rows, *people))
     done = tenant.json(node, "POST", f"{path}&id={import_id}", rows, "text/csv")
     assert done["invalid"] == len(bad_rows), done
     tenant.imports.append((import_id, people, stream, topic, reason))
     tenant.versions.clear()  # a skipped row has no new ID, so an earlier version would remove it
     for who in people:
         tenant.model.add_import(who, stream, topic, reason, import_id)
+        if has_bounced:
+            tenant.model.add_import(who, stream, topic, "hard_bounce", import_id)
 
 
 @change(6)

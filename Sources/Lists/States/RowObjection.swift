@@ -1,0 +1,81 @@
+// Finds the strongest objection in a row: an opt-out, a complaint or a block.
+//
+//     status         reason          the row's reason    its second record
+//     unsubscribed   hard bounce     hard_bounce         unsubscribe
+//     complained     unsubscribe     unsubscribe         complaint
+//     suppressed     hard bounce     hard_bounce         none
+//
+// Anyone can remove a bounce by asking for a retry, so an objection needs a record of its own.
+
+internal import Suppression
+
+/// An objection that the row's own reason does not preserve.
+struct RowObjection {
+    /// The reason that the cell names; nil if the import's reason applies.
+    let reason: Reason?
+    /// Where the cell is in the row's text.
+    let place: Range<Int>
+    /// The reasons that the names of the objecting columns give.
+    let reasonsOfColumns: [Reason?]
+    /// Where the dates of the row's objections are.
+    let dates: [Range<Int>]
+}
+
+extension ListStates {
+    /// The strongest objection of the row that was judged last, unless `stored` is as strong.
+    func objection(beside stored: Reason) -> RowObjection? {
+        guard stored != .erasure, stored != .pause else { return nil }
+        // A row with one such cell stores what that cell says already.
+        let stopsCount: Int = cells.count { $0.state.verdict == .stop || isMatch($0) }
+        guard stored.isBounce || stopsCount > 1 else { return nil }
+        func rank(_ cell: Cell) -> Int { (reason(ofObjection: cell) ?? .imported).precedence }
+        let limit: Int = stored.isBounce ? .max : stored.precedence
+        var strongest: Cell?
+        for cell in cells where rank(cell) < strongest.map(rank) ?? limit && isObjection(cell) {
+            strongest = cell
+        }
+        guard let strongest else { return nil }
+        let all: [Cell] = cells.filter(isObjection)
+        return RowObjection(
+            reason: reason(ofObjection: strongest),
+            place: strongest.place,
+            reasonsOfColumns: all.map { columns[$0.column].role.reasonOfStop },
+            dates: all.filter { columns[$0.column].role.kind == .stopDate }.map(\.place)
+        )
+    }
+
+    /// Whether the date of the row that was judged last is from a column such as `bounced_at`.
+    func hasDateOfBounce(_ row: RowCells) -> Bool {
+        cells.contains {
+            columns[$0.column].role.isAboutDelivery
+                && row.text[$0.place] == row.text[row[.createdAt]]
+        }
+    }
+
+    private func isMatch(_ cell: Cell) -> Bool { columns[cell.column].values[cell.value].isMatch }
+
+    /// `inactive` and `email_invalid` stop mail for good too, but a bounce may be their cause.
+    private func isObjection(_ cell: Cell) -> Bool {
+        let isMatch: Bool = isMatch(cell)
+        guard isMatch || !options.isExclusive && cell.state.verdict == .stop else { return false }
+        if cell.state.listsBlock { return true }
+        let reason: Reason = cell.state.reason ?? .imported
+        if reason.isBounce || reason == .imported && columns[cell.column].role.isAboutDelivery {
+            return false
+        }
+        let column: StateColumn = columns[cell.column]
+        guard isMatch || column.isClearOptOut(column.values[cell.value]) else { return false }
+        if mayDescribeAccount(cell), cells.contains(where: \.state.isFirm) { return false }
+        return stopsForGood(cell)
+    }
+
+    private func reason(ofObjection cell: Cell) -> Reason? {
+        if cell.state.listsBlock { return .manual }
+        guard let reason = cell.state.reason, reason != .erasure else { return nil }
+        // Beside a plain list, an unknown column is too weak to choose the reason, and `type` or
+        // `details` are too weak to stop transactional mail.
+        let kind: StateRole.Kind = columns[cell.column].role.kind
+        let isWeak: Bool = kind == .related || kind == .hint && reason.blocks(.transactional)
+        return isWeak && !cells.contains { $0.state.verdict == .allow } ? nil : reason
+    }
+}

@@ -1,0 +1,182 @@
+"""A row that shows a bounce beside an opt-out, a complaint or a block stores both."""
+
+import csv
+import io
+import json
+import random
+
+import pytest
+
+from api import Api
+from cluster import FULL, address, eventually, quell
+from imports import moment
+
+SETTINGS = """tenants:
+  shop:
+    streams:
+      news: {class: marketing}
+      offers: {class: marketing}
+      digest: {class: transactional}
+      login: {class: transactional, essential: true}
+"""
+STREAMS = ["news", "offers", "digest", "login"]
+BOUNCED = ("hard_bounce", "soft_bounce")
+OBJECTIONS = [
+    ("status", "unsubscribed"), ("status", "Complained"), ("status", "do not contact"),
+    ("status", "manual"), ("status", "legal hold"), ("status", "blocklisted"),
+    ("status", "not subscribed"), ("Statut", "désabonné"), ("status", "GDPR"),
+    ("reason", "spam complaint"), ("reason", "opted out"), ("reason", "court order"),
+    ("unsubscribe_reason", "too many messages"), ("unsubscribed", "true"),
+    ("unsubscribed_from_emails", "1"), ("HasOptedOutOfEmail", "yes"), ("do_not_contact", "true"),
+    ("marked_as_spam", "true"), ("accepts_marketing", "false"), ("email_blacklisted", "true"),
+    ("unsubscribed_at", "2024-03-21"), ("complained_at", "2024-03-21")]
+BOUNCES = [
+    {"status": "bounced"}, {"email_status": "cleaned", "CLEAN_TIME": "2024-05-22"},
+    {"has_hard_bounced": "true"}, {"bounce_type": "hard", "hard_bounced_at": "2024-05-22"},
+    {"bounce_type": "soft"}, {"reason": "hard bounce"}, {"reason": "550 5.1.1 no such user"},
+    {"bounce_reason": "user unknown", "email_invalid": "true"}]
+GENERAL = [
+    {}, {}, {"suppressed": "true"}, {"contact_status": "suppressed"},
+    {"contact_status": "inactive"}, {"suppressed_at": "2024-05-22"}]
+"""Cells that a bounce explains, so they are no objection."""
+
+
+@pytest.fixture(scope="module", name="shop")
+def _shop(cluster):
+    def run(*words, **named):
+        done = quell(*words, "--cluster", cluster.file, **named)
+        assert done.returncode == 0, done
+        return done.stdout
+
+    run("settings", "apply", "-", stdin=SETTINGS)
+    key = run("key", "add", "all", "--tenant", "shop", "--json",
+              "--scopes", "check,suppress,consent,import")
+    shop = Api(cluster.node, json.loads(key)["key"])
+    eventually(lambda: shop.send("GET", "/v1/check?stream=login&address=a@example.com").status
+               == 200, "the key works")
+    return shop
+
+
+def by_command(shop, text, stream, *flags):
+    done = quell("import", "-", "--stream", stream, "--json", *flags, stdin=text,
+                 env={"QUELL_URL": f"http://{shop.node.http}", "QUELL_API_KEY": shop.key})
+    assert done.returncode == 0, done
+    return json.loads(done.stdout)
+
+
+def by_route(shop, text, stream, *flags):
+    query = "".join(f"&{flag[2:].replace('-', '_')}" for flag in flags)
+    return shop.ok("POST", f"/v1/import?stream={stream}{query}", text.encode(),
+                   media_type="text/plain")
+
+
+def records(shop, who):
+    return {(mark["stream"], mark["reason"]) for mark in shop.marks(who) if mark["suppressed"]}
+
+
+def denied(shop, who):
+    return [stream for stream in STREAMS if shop.decision(who, stream, "*") != "allow"]
+
+
+def remove(shop, who, reasons):
+    for mark in shop.marks(who):
+        if mark["suppressed"] and mark["reason"] in reasons:
+            answer = shop.consent(who, mark["ids"], mark["stream"], mark["topic"], mark["reason"])
+            assert answer.status == 200, answer
+
+
+def written(rows, chance):
+    """The rows as CSV, NDJSON or a JSON array, with their columns in a random order."""
+    names = sorted({name for row in rows for name in row})
+    chance.shuffle(names)
+    form = chance.choice([",", ";", "ndjson", "array"])
+    if form in ",;":
+        text = io.StringIO()
+        table = csv.DictWriter(text, names, delimiter=form)
+        table.writeheader()
+        table.writerows(rows)
+        return text.getvalue()
+    typed = {"true": True, "false": False}
+    rows = [{name: typed.get(row[name], row[name]) for name in names if name in row}
+            for row in rows]
+    return json.dumps(rows) if form == "array" else "".join(json.dumps(row) + "\n" for row in rows)
+
+
+@pytest.mark.parametrize("seed", range(20 if FULL else 4))
+def test_removing_a_bounce_leaves_what_the_objection_alone_stores(shop, seed):
+    chance = random.Random(seed)
+    for name, value in OBJECTIONS:
+        bounce = chance.choice([cells for cells in BOUNCES if name not in cells])
+        if bounce != {"bounce_type": "soft"}:
+            bounce = bounce | chance.choice(GENERAL)
+        stream = chance.choice(["news", "*", "digest", "login"])
+        load = chance.choice([by_command, by_route, by_route])
+        both, bounced, alone = address(), address(), address()
+        rows = [{"email": both, name: value, **bounce}, {"email": bounced, **bounce}]
+        if "reason" in name:
+            # A CSV file has one reason column, and its empty cell would hide this row's bounce.
+            by_route(shop, written([rows.pop()], chance), stream)
+        text = written(rows, chance)
+        case = f"{load.__name__} into {stream}:\n{text}"
+        assert load(shop, text, stream)["accepted"] == len(rows), case
+        by_route(shop, written([{"email": alone, name: value}], chance), stream)
+        for who in both, bounced:
+            remove(shop, who, BOUNCED)
+        assert records(shop, both) == records(shop, alone), case
+        assert denied(shop, both) == denied(shop, alone) != [], case
+        assert denied(shop, bounced) == [], case
+
+
+@pytest.mark.parametrize("load", [by_command, by_route])
+@pytest.mark.parametrize("columns, cells, flags, stored", [
+    ("status,reason", "complained,unsubscribe", [], {"complaint", "unsubscribe"}),
+    ("status,reason", "legal hold,unsubscribe", [], {"legal", "unsubscribe"}),
+    ("status,event,reason", "unsubscribed,complaint,bounce", [], {"complaint", "hard_bounce"}),
+    ("status,reason", "unsubscribed,complaint", [], {"complaint"}),
+    ("status,unsubscribed_at", "unsubscribed,2024-03-21", ["--reason=legal"], {"unsubscribe"}),
+    ("RecordType", "SpamComplaint", [], {"import"}),
+    ("RecordType,reason", "SpamComplaint,bounce", [], {"import", "hard_bounce"}),
+    ("type,reason", "minor,bounce", [], {"import", "hard_bounce"}),
+    ("status,reason", "GDPR,bounce", ["--allow-erasure"], {"import", "hard_bounce"}),
+    ("status,reason", "unsubscribed,GDPR", ["--allow-erasure"], {"erasure"}),
+    ("unsubscribed,reason", "true,bounce", ["--reason=erasure"], {"unsubscribe", "hard_bounce"}),
+    ("unsubscribed,reason", "true,bounce", ["--reason=hard_bounce"],
+     {"unsubscribe", "hard_bounce"}),
+    ("blocked_at", "2024-03-21", ["--reason=hard_bounce"], {"hard_bounce"}),
+    ("consent_code,reason", "B,bounce", ["--where=consent_code=B"], {"import", "hard_bounce"}),
+    ("status,reason", "unsubscribed,bounce", ["--only=reason=bounce"], {"hard_bounce"}),
+    ("suppressions", '"[HARD_BOUNCE,MANUAL]"', [], {"manual", "hard_bounce"})])
+def test_the_second_record(shop, load, columns, cells, flags, stored):
+    who = address()
+    load(shop, f"email,{columns}\n{who},{cells}\n", "news", *flags)
+    assert {reason for _, reason in records(shop, who)} == stored
+
+
+@pytest.mark.parametrize("load", [by_command, by_route])
+def test_an_objection_has_its_own_date(shop, load):
+    """A consent skips the opt-outs before it, whenever the address bounced."""
+    before, after, undated = people = address(), address(), address()
+    for who in people:
+        shop.suppress(who, "news", "*", "unsubscribe")
+        remove(shop, who, ["unsubscribe"])
+    later = moment()
+    text = ("email,bounced_at,unsubscribed_at,status,reason\n"
+            f"{before},{later},2024-03-21,unsubscribed,bounce\n"
+            f"{after},2024-03-21,{later},unsubscribed,bounce\n"
+            f"{undated},2024-03-21,,unsubscribed,bounce\n")
+    load(shop, text, "news", "--skip-resubscribed")
+    assert [("news", "unsubscribe") in records(shop, who) for who in people] == [False, True, True]
+
+
+@pytest.mark.parametrize("is_by_time", [False, True])
+def test_an_undo_removes_both_records(shop, is_by_time):
+    people, start = [address(), address()], moment()
+    text = f"email,status,reason\n{people[0]},unsubscribed,bounce\n{people[1]},spam,bounce\n"
+    done = by_command(shop, text, "news")
+    assert "2 rows, starting at line 2: the row's opt-out" in done["warnings"][0]
+    assert [len(records(shop, who)) for who in people] == [2, 2]
+    if is_by_time:
+        by_command(shop, text, "news", "--undo", start, "--yes")
+    else:
+        shop.ok("POST", f"/v1/import?undo={done['id']}")
+    assert [records(shop, who) for who in people] == [set(), set()]
