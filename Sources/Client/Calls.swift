@@ -20,6 +20,7 @@ extension QuellClient {
     ///   - message: your name for what you want to send, where a deployed function counts messages:
     ///     asked about again under that name it counts once.
     ///   - tag: the campaign under which the allows are counted.
+    ///   - countsTag: false shows the tag only to the rules.
     ///   - attributes: values for the cluster's rules.
     ///   - preview: spends no frequency cap and counts no allows; do not send on its results.
     public func check(
@@ -28,6 +29,7 @@ extension QuellClient {
         addresses: [String],
         message: String? = nil,
         tag: String? = nil,
+        countsTag: Bool = true,
         attributes: MessageAttributes = MessageAttributes(),
         preview: Bool = false
     ) -> CheckAnswer {
@@ -43,7 +45,7 @@ extension QuellClient {
                     json.field("topic", topic)
                     json.strings("addresses", batch)
                     if let message { json.field("message", message) }
-                    if let tag { json.field("tag", tag) }
+                    json.tag(tag, counts: countsTag)
                     attributes.picking(batch.indices).write(into: &json)
                     if preview { json.field("preview", true) }
                 }

@@ -57,6 +57,8 @@ public struct ClientLimits: Sendable {
 
     /// Addresses that one check or links call takes (DESIGN 10.2).
     public static let batchAddressesCount = 10_000
+    /// How long one address of a name is tried alone: the minimum that RFC 8305 recommends.
+    static let dialMillis: Int = 100
     /// What is kept of a header field's name and value: Quell's own are shorter.
     static let fieldBytes: Int = 64
     /// Redirects that one Redis command follows: to the slot's owner, and on during a migration.

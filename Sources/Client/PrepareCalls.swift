@@ -40,14 +40,15 @@ extension QuellClient {
         refs: [String?]? = nil,
         message: String? = nil,
         tag: String? = nil,
+        countsTag: Bool = true,
         attributes: MessageAttributes = MessageAttributes()
     ) throws(ClientError) -> [PrepareResult] {
         let request = Request(post: "/v1/prepare") { json in
             json.field("stream", stream)
             json.field("topic", topic)
-            json.strings("addresses", addresses[...])
             if let message { json.field("message", message) }
-            if let tag { json.field("tag", tag) }
+            json.strings("addresses", addresses[...])
+            json.tag(tag, counts: countsTag)
             if let refs { json.refs(refs) }
             attributes.write(into: &json)
         }
@@ -67,6 +68,12 @@ extension QuellClient {
 }
 
 extension JSONWriter {
+    /// The member `tag` or `uncounted_tag`, if there is a tag.
+    mutating func tag(_ tag: String?, counts: Bool) {
+        guard let tag else { return }
+        if counts { field("tag", tag) } else { field("uncounted_tag", tag) }
+    }
+
     /// The member `refs`: an external ID or null for each address.
     mutating func refs(_ refs: [String?]) {
         key("refs")

@@ -21,6 +21,10 @@ public final class QuellClient {
     private let tls: ClientTLS
     let parser: AnswerParser
     private var connection: Connection?
+    /// The connection of `connect()`, until a request uses it.
+    private var unused: Connection?
+    /// Which of the name's addresses a new connection tries first; any number from 0.
+    package var firstAddress: Int = 0
     private var buffer: [UInt8]
     private var isCancelled: Bool = false
     /// Kept here because a further value in `ClientError.refused` would break its callers.
@@ -194,11 +198,21 @@ extension QuellClient {
                 guard case .lost = error, request.isRepeatable else { throw failure(error) }
             }
         }
-        let early = deadline.earlier(afterMillis: limits.connectMillis)
-        let fresh = try Connection(to: endpoint, deadline: early, tls: tls)
+        let fresh = try newConnection(by: deadline)
         do throws(Broken) {
             return try converse(fresh, bytes, deadline, take)
         } catch { throw failure(error) }
+    }
+
+    /// Connects now, for a caller whose next request depends on whether it can be sent.
+    package func connect() throws(ClientError) {
+        unused = try newConnection(by: Deadline(afterMillis: limits.answerMillis))
+    }
+
+    private func newConnection(by deadline: Deadline) throws(ClientError) -> Connection {
+        if let made = unused.take() { return made }
+        let early = deadline.earlier(afterMillis: limits.connectMillis)
+        return try Connection(to: endpoint, deadline: early, tls: tls, firstAddress: firstAddress)
     }
 
     /// Sends, reads the answer, and keeps the connection when the answer came whole.

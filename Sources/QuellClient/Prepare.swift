@@ -80,16 +80,19 @@ extension Quell {
             let batch: [Int] = Array(
                 addresses.indices[all.count...].prefix(given.batchCount)
             )
+            let id: String? = message ?? sharedMessageID(for: batch.map { bare[$0] })
             let (results, failure) = askInTurn(about: batch, since: asked, by: \.check) {
                 client,
-                open throws(ClientError) -> [PrepareResult] in
+                open,
+                countsTag throws(ClientError) -> [PrepareResult] in
                 try client.prepare(
                     stream: stream,
                     topic: topic,
                     addresses: open.map { bare[$0] },
                     refs: refs.map { refs in open.map { refs[$0] } },
-                    message: message,
+                    message: id,
                     tag: tag,
+                    countsTag: countsTag,
                     attributes: given.picking(open)
                 )
             }

@@ -166,15 +166,18 @@ public final class Quell: Sendable {
         }
         let cached: Set<Int> = Set(found.allowed)
         let rest: [Int] = addresses.indices.filter { !cached.contains($0) }
+        let id: String? = message ?? (preview ? nil : sharedMessageID(for: rest.map { bare[$0] }))
         let (results, failure) = askInTurn(about: rest, since: asked, by: \.self) {
             client,
-            open throws(ClientError) -> [CheckResult] in
+            open,
+            countsTag throws(ClientError) -> [CheckResult] in
             let found = client.check(
                 stream: stream,
                 topic: topic,
                 addresses: open.map { bare[$0] },
-                message: message,
+                message: id,
                 tag: tag,
+                countsTag: countsTag,
                 attributes: attributes.picking(open),
                 preview: preview
             )
@@ -195,15 +198,17 @@ public final class Quell: Sendable {
 
     /// Asks one node about some positions of a list, and the next one about those still unknown.
     ///
-    /// Returns the known results by position, and why any others are missing.
+    /// Returns the known results by position, and why any others are missing. The last argument of
+    /// `call` is whether that attempt counts its allows under the tag.
     func askInTurn<Row: Sendable>(
         about positions: [Int],
         since asked: ContinuousClock.Instant,
         by result: (Row) -> CheckResult,
-        _ call: @escaping @Sendable (QuellClient, [Int]) throws(ClientError) -> [Row]
+        _ call: @escaping @Sendable (QuellClient, [Int], Bool) throws(ClientError) -> [Row]
     ) -> (results: [Int: Row], failure: QuellError) {
         var results: [Int: Row] = [:]
         var nodes = order.next()
+        var claim: TagClaim = TagClaim()
         while !nodes.isEmpty, results.count < positions.count {
             let open = positions.filter { results[$0] == nil }
             let end = Race.run(
@@ -212,11 +217,19 @@ public final class Quell: Sendable {
                 key: key,
                 patience: patience(for: open.count),
                 until: asked + deadline
-            ) { client throws(ClientError) in try call(client, open) }
+            ) { [claim] client throws(ClientError) -> (value: [Row], wasCounted: Bool) in
+                try claim.attempt(on: client) { (counts: Bool) throws(ClientError) -> [Row] in
+                    try call(client, open, counts)
+                }
+            }
             switch end {
-            case .answered(let rows, let node):
+            case .answered(let reply, let node):
+                // The node has not counted its unknown results, so the next attempt may.
+                if reply.wasCounted { claim = TagClaim() }
+                let rows: [Row] = reply.value
                 nodes.removeAll { $0 == node }
                 for (at, row) in zip(open, rows) where result(row).isKnown { results[at] = row }
+                if results.count < positions.count { order.rotateAddresses(of: node) }
             case .failed(let causes, let status):
                 // If one node has accepted the request, another that refuses it is only behind.
                 let wasAccepted: Bool = nodes.count < order.count

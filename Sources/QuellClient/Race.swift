@@ -11,6 +11,8 @@ final class NodeOrder: Sendable {
         var turn = 0
         /// Until when a node that failed is asked last.
         var resting: [String: ContinuousClock.Instant] = [:]
+        /// For each node, the address of its name at which connections begin.
+        var firstAddresses: [String: Int] = [:]
     }
 
     private static let rest = Duration.seconds(5)
@@ -40,7 +42,15 @@ final class NodeOrder: Sendable {
 
     func failed(_ address: String) {
         state.withLock { $0.resting[address] = ContinuousClock.now + NodeOrder.rest }
+        rotateAddresses(of: address)
     }
+
+    /// Makes later connections begin at the name's next address, which may reach another node.
+    func rotateAddresses(of node: String) {
+        state.withLock { $0.firstAddresses[node, default: 0] += 1 }
+    }
+
+    func firstAddress(of node: String) -> Int { state.withLock { $0.firstAddresses[node] ?? 0 } }
 }
 
 /// What came of a question.
@@ -92,7 +102,7 @@ final class Race<Value: Sendable>: Sendable {
         var keyStatus: Int?
         while true {
             if let address = waiting.popFirst() {
-                race.start(address, order.tls, until: deadline)
+                race.start(address, order, until: deadline)
                 running.append(address)
             } else if running.isEmpty {
                 return .failed(causes, status: keyStatus)
@@ -122,7 +132,8 @@ final class Race<Value: Sendable>: Sendable {
         }
     }
 
-    private func start(_ address: String, _ tls: ClientTLS, until end: ContinuousClock.Instant) {
+    private func start(_ address: String, _ order: NodeOrder, until end: ContinuousClock.Instant) {
+        let tls: ClientTLS = order.tls
         let left = ContinuousClock.now.duration(to: end)
         Thread { [self] in
             var limits = ClientLimits()
@@ -131,6 +142,7 @@ final class Race<Value: Sendable>: Sendable {
             let end: Result<Value, ClientError>
             do throws(ClientError) {
                 let client = try QuellClient(address: address, key: key, limits: limits, tls: tls)
+                client.firstAddress = order.firstAddress(of: address)
                 end = .success(try call(client))
             } catch { end = .failure(error) }
             ends.withLock { $0.append((address, end)) }

@@ -87,6 +87,41 @@ private func withNodes(
         }
     }
 
+    @Test(
+        "attempts share a message ID, and none has the tag after one that may have counted",
+        arguments: [
+            ("", false), ("502 Bad Gateway", false), ("503 Down", true), ("unknown", true),
+        ]
+    )
+    func countedOnce(first: String, keepsTag: Bool) throws {
+        let unknown: Line = results(#"{"address":"ann@x.org","decision":"unknown"}"#)
+        let line: Line = first.isEmpty ? .hangUp : first == "unknown" ? unknown : refusal(first, "")
+        try withNodes(line, results(ann)) { quell, nodes in
+            let made: [Prepared] = try quell.prepare(["ann@x.org"], stream: "s", tag: "t")
+            #expect(made.map(\.answer.next) == [.send])
+            let bodies: [[String: Any]] = try nodes.map { (node: Conversations) in
+                let text: Substring = node.requests[0].drop { $0 != "{" }
+                let body: Any = try JSONSerialization.jsonObject(with: Data(text.utf8))
+                return try #require(body as? [String: Any])
+            }
+            let ids: [String] = bodies.compactMap { $0["message"] as? String }
+            #expect(ids.count == 2 && ids[0] == ids[1])
+            let tags: [String?] = bodies.map { $0["tag"] as? String }
+            #expect(tags == ["t", keepsTag ? "t" : nil])
+            let uncounted: String? = bodies[1]["uncounted_tag"] as? String
+            #expect(uncounted == (keepsTag ? nil : "t"))
+        }
+    }
+
+    @Test("two mails that may go to one person share no message ID, so that a cap counts both")
+    func onePersonTwice() {
+        for other in ["ANN@x.org", " ann@x.org", #""ann"@x.org"#, "ann@x.org.", "ann@ｘ.org"] {
+            #expect(sharedMessageID(for: ["ann@x.org", other]) == nil)
+        }
+        let people: [String] = ["ann@x.org", "bob@x.org", "", ""]
+        #expect(sharedMessageID(for: people) != sharedMessageID(for: people))
+    }
+
     @Test("transactional mail gets the link and the return path, but no headers")
     func transactional() throws {
         let line: Line = .last(answer(#"{"results":[\#(ann)],"class":"transactional"}"#))

@@ -47,10 +47,10 @@ class Pretender(socketserver.ThreadingTCPServer):
 
     daemon_threads, allow_reuse_address, request_queue_size = True, True, 128
 
-    def __init__(self, answer):
-        super().__init__(("127.0.0.1", 0), Talk)
+    def __init__(self, answer, at=("127.0.0.1", 0)):
+        super().__init__(at, Talk)
         self.answer, self.asked, self.talks = answer, [], []
-        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+        self.url = f"http://{at[0]}:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
     def __exit__(self, *_):
@@ -72,6 +72,7 @@ class Talk(socketserver.StreamRequestHandler):
                 headers = dict(field.lower().split(": ", 1) for field in fields)
                 body = self.rfile.read(int(headers.get("content-length", 0)))
                 asked = Asked(line, headers, body)
+                asked.connection = self
                 self.server.asked.append(asked)
                 answer = self.server.answer(asked)
                 if answer is None:

@@ -26,7 +26,8 @@ class StandIn
              Headers: headers.map { |name, value| { Name: name, Value: value } } }
     url = URI("http://#{settings[:host]}:#{settings[:port]}/")
     response = Net::HTTP.post(url, JSON.generate(body))
-    response.code == "429" ? throttled : JSON.parse(response.body).fetch("MessageID")
+    @status = response.code.to_i
+    [420, 429].include?(@status) ? throttled : JSON.parse(response.body).fetch("MessageID")
   end
 
   def throttled = raise(self.class::ERROR, "Slow down")
@@ -50,7 +51,9 @@ end
 
 # mailgun-ruby: sends `mailgun_headers` as well as the message's headers.
 class MailgunStandIn < StandIn
-  ERROR = CommunicationError = Class.new(StandardError) { def code = 429 }
+  ERROR = CommunicationError = Class.new(StandardError) { attr_accessor :code }
+
+  def throttled = raise(ERROR.new.tap { _1.code = @status })
 
   def deliver!(mail)
     headers = mail.mailgun_headers.to_h.merge(plain_headers(mail))
@@ -81,6 +84,27 @@ class SesV2StandIn < SesStandIn
   end
 end
 
+# An application's own method for SES's templates, which returns the SDK's response.
+class SesBulkStandIn < StandIn
+  Entry = Struct.new(:status)
+
+  def deliver!(mail)
+    entries = mail.smtp_envelope_to.map do |address|
+      post(mail, {}, to: [address]) ? Entry.new("SUCCESS") : Entry.new("ACCOUNT_THROTTLED")
+    end
+    Struct.new(:bulk_email_entry_results).new(entries)
+  end
+
+  def throttled = nil
+end
+
+# sparkpost_rails: its error has SparkPost's own code, and no HTTP status.
+class SparkPostStandIn < StandIn
+  ERROR = DeliveryException = Class.new(StandardError) { def service_code = "2101" }
+
+  def deliver!(mail) = post(mail, plain_headers(mail))
+end
+
 module SendGridActionMailer
   # Sends only the headers in `headers`, and a further message for each of the `personalizations`.
   # The application finds the ID in the response.
@@ -102,5 +126,6 @@ module SendGridActionMailer
 end
 
 PROVIDERS = { "postmark" => Mail::Postmark, "resend" => ResendStandIn, "mailgun" => MailgunStandIn,
-              "ses" => SesStandIn, "ses_v2" => SesV2StandIn,
+              "ses" => SesStandIn, "ses_v2" => SesV2StandIn, "ses_bulk" => SesBulkStandIn,
+              "sparkpost" => SparkPostStandIn,
               "sendgrid" => SendGridActionMailer::DeliveryMethod }.freeze

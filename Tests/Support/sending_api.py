@@ -106,6 +106,7 @@ class SendingApi(Pretender):
         super().__init__(self.respond)
         self.inbox: list[Received] = []
         self.throttles: Counter[str] = Counter()
+        self.throttle_status = 429
         self.lock = threading.Lock()
 
     def respond(self, asked: Asked) -> bytes:
@@ -125,7 +126,7 @@ class SendingApi(Pretender):
             return reply(b"<a><Error><Code>Throttling</Code></Error></a>", "400 Bad Request")
         if throttled:
             return reply({"ErrorCode": 429, "Message": "Slow", "message": "Slow", "errors": []},
-                         "429 Too Many Requests", "Retry-After: 0\r\n")
+                         f"{self.throttle_status} Too Many Requests", "Retry-After: 0\r\n")
         self.inbox.extend(mails)
         if is_ses_v1:
             return reply(b"<a><SendRawEmailResult><MessageId>1</MessageId></SendRawEmailResult>"

@@ -12,7 +12,8 @@ import {
   requirePositive, requireText,
 } from "./arguments";
 import { Batches, type Item, split } from "./batches";
-import { Endpoint, type Request, type TlsOptions } from "./endpoint";
+import { sharedMessageId, TagClaim } from "./counting";
+import { type Attempt, Endpoint, type Request, type TlsOptions } from "./endpoint";
 import { Failure } from "./errors";
 import { Race } from "./failover";
 import { type FeedEvent, type FeedOptions, follow } from "./feed";
@@ -99,6 +100,14 @@ export interface ObserveOptions {
   rule?: string;
 }
 
+/** The fields of a check that all of its addresses share. */
+interface Question {
+  stream: string;
+  message?: string;
+  tag?: string;
+  preview?: boolean;
+}
+
 const OBSERVE_MILLIS = 1000;
 /** Pairs of a stream and a `failOpenAfterMs` that keep their queue; a program has a few. */
 const FAIL_OPEN_POLICIES = 64;
@@ -124,6 +133,7 @@ export class Quell {
   #marketingStreams = new Set<string>();
   /** Only in a hurried client: when a node last responded. */
   #respondedAt?: number;
+  #failsOpen = false;
   #calls = 0;
 
   constructor(options: QuellOptions = {}) {
@@ -280,7 +290,7 @@ export class Quell {
   }
 
   /** @internal A client with the same connections, a short deadline and its own queue. */
-  hurried(deadlineMs: number): Quell {
+  hurried(deadlineMs: number, failsOpen = false): Quell {
     // Every node must get its turn before the deadline.
     const hedgeAfterMs = Math.min(this.#hedgeAfterMs, deadlineMs / (this.#nodes.length + 1));
     const made = new Quell({
@@ -290,6 +300,7 @@ export class Quell {
     made.#closed = this.#closed;
     made.#marketingStreams = this.#marketingStreams;
     made.#respondedAt = 0;
+    made.#failsOpen = failsOpen;
     return made;
   }
 
@@ -324,8 +335,8 @@ export class Quell {
     if (!this.#policies.has(key)) {
       if (this.#policies.size === FAIL_OPEN_POLICIES) this.#policies.clear();
       const streams = [requireText(stream, "stream")];
-      this.#policies.set(
-        key, new FailOpen(streams, this.hurried(failOpenAfterMs), this.#logger, "failOpenAfterMs"));
+      const quell = this.hurried(failOpenAfterMs, true);
+      this.#policies.set(key, new FailOpen(streams, quell, this.#logger, "failOpenAfterMs"));
     }
     return this.#policies.get(key);
   }
@@ -373,8 +384,12 @@ export class Quell {
 
   /** Addresses that one node cannot decide, because it is cut off, go to the next node. */
   async #decideBatch(
-    path: string, question: { stream: string }, items: Item[], deadline: number, isRepeat = false,
+    path: string, given: Question, items: Item[], deadline: number, claim = new TagClaim(),
+    isRepeat = false,
   ): Promise<Verdict[]> {
+    const message = given.message ||
+      (given.preview ? undefined : sharedMessageId(items.map((one) => one.address)));
+    const question = { ...given, message };
     const busyBefore = busyMillis();
     // Waiting in the queue behind requests that succeed must not look like an outage.
     deadline = Math.max(deadline, (this.#respondedAt ?? 0) + this.#deadlineMs);
@@ -391,10 +406,16 @@ export class Quell {
         const refs = asked.map((index) => items[index].ref);
         const attributes = asked.map((index) => items[index].attributes);
         const isShared = attributes.every((one) => one === attributes[0]);
-        const body = JSON.stringify({
+        const fields = {
           ...question, addresses, refs: refs.some(Boolean) ? refs : undefined,
           attributes: isShared ? attributes[0] : attributes,
-        });
+        };
+        // A request for addresses that have been decided since must not count them again.
+        const isCurrent = (): boolean =>
+          asked.every((index) => (verdicts[index]?.decision ?? "unknown") === "unknown");
+        const body = !question.tag ? JSON.stringify(fields) : (attempt: Attempt) => JSON.stringify(
+          isCurrent() && claim.take(attempt) ? fields :
+            { ...fields, tag: undefined, uncounted_tag: question.tag });
         const found = await race.nextUsable({
           request: { method: "POST", path, body },
           read: (response) => {
@@ -403,6 +424,10 @@ export class Quell {
             const read = readVerdicts(response, addresses, expiry, path === "/v1/prepare");
             return new Map(read.map((verdict, at) => [asked[at], verdict]));
           },
+          decisions: (read) => asked.map((index) => (read.get(index) as Verdict).decision),
+          onRefusal: (attempt) => claim.release(attempt),
+          isRepeatable: Boolean(message || question.preview),
+          failsOpen: this.#failsOpen && !this.isMarketing(question.stream),
           deadline,
           patienceMillis: this.#patience(items),
           closed: this.#closed.signal,
@@ -413,7 +438,7 @@ export class Quell {
         }
         for (const index of asked) verdicts[index] = found.value.get(index) as Verdict;
         undecided = asked.filter((index) => verdicts[index].decision === "unknown");
-        if (undecided.length > 0) found.node.rest();
+        claim.release(found.attempt);
       }
     } finally {
       race.stop();
@@ -428,7 +453,7 @@ export class Quell {
     const wasBusy = busyMillis() - busyBefore > this.#deadlineMs / 2;
     if (this.#respondedAt !== undefined && wasBusy && !isRepeat && !isRejected) {
       const later = performance.now() + this.#deadlineMs;
-      return this.#decideBatch(path, question, items, later, true);
+      return this.#decideBatch(path, question, items, later, claim, true);
     }
     return items.map(() => ({ decision: "unknown", reason, isRejected }));
   }
@@ -438,8 +463,10 @@ export class Quell {
   ): Promise<T> {
     const deadline = performance.now() + this.#deadlineMs;
     const race = new Race<T>(this.#order());
+    const isRepeatable = request.method !== "PUT" && request.path !== "/v1/observe";
+    const closed = this.#closed.signal;
     const found = await race
-      .nextUsable({ request, read, deadline, patienceMillis, closed: this.#closed.signal })
+      .nextUsable({ request, read, isRepeatable, deadline, patienceMillis, closed })
       .finally(() => race.stop());
     if (found instanceof Failure) throw found.toError(request.headers?.["Idempotency-Key"]);
     return found.value;

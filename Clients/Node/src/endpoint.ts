@@ -7,6 +7,7 @@ import { createSecureContext } from "node:tls";
 
 import { isRecord } from "./arguments";
 import { Failure } from "./errors";
+import { closeIdle, Pool } from "./pool";
 
 /** Options of Node's `tls.connect`. Certificates and keys are contents, not file names. */
 export interface TlsOptions {
@@ -22,14 +23,11 @@ export interface TlsOptions {
 export interface Request {
   method: "GET" | "POST" | "PUT";
   path: string;
-  body?: string;
+  /** A function is called once the connection is ready. */
+  body?: string | ((attempt: Attempt) => string);
   headers?: Record<string, string>;
 }
 
-/** A node closes a connection after 30 s of silence, so the client closes it first. */
-const IDLE_MILLIS = 25_000;
-/** A node accepts 256 connections per worker thread from one IP address. */
-const CONNECTIONS = 32;
 /** Several times the longest response, that of `prepare` for 10,000 addresses. */
 const RESPONSE_BYTES = 64 << 20;
 /** How long a node that failed or was slow is asked last. */
@@ -37,15 +35,37 @@ const REST_MILLIS = 3000;
 /** Statuses with which a node says that the request itself is wrong. */
 const REFUSALS = [400, 401, 403, 404, 405, 409, 413, 415, 422];
 
+/** @internal One request of a call, and what is known about its connection. */
+export class Attempt {
+  readonly stop = new AbortController();
+  readonly agent: http.Agent;
+  /** From when its silence counts against the connection, and from when it justifies a repeat. */
+  slowAt = 0;
+  overdueAt = 0;
+  wasReused = false;
+  address?: string;
+  /** True after `unknown` or 503. */
+  isUndecided = false;
+
+  /** A renewal gets a new connection. A repeat is a renewal after an attempt of the same call. */
+  constructor(
+    readonly node: Endpoint, readonly isRenewal: boolean, readonly isRepeat: boolean,
+    readonly dialMillis: number,
+  ) {
+    this.agent = isRenewal ? node.pool.newAgent() : node.pool.agent;
+  }
+}
+
 /** @internal */
 export class Endpoint {
   /** Host and port, for error messages. */
   readonly name: string;
+  readonly pool: Pool;
   readonly #base: string;
   readonly #key: string;
   readonly #protocol: typeof https;
   readonly #tls: object;
-  readonly #agent: http.Agent;
+  readonly #running = new Set<Attempt>();
   #restsUntil = 0;
 
   constructor(address: string, key: string, tls?: TlsOptions) {
@@ -60,8 +80,7 @@ export class Endpoint {
     this.#protocol = isSecure ? https : http;
     // Building the context now reports an unreadable key at once, and not as `unknown` later.
     this.#tls = tls ? { secureContext: createSecureContext(tls), servername: tls.servername } : {};
-    this.#agent = new this.#protocol.Agent(
-      { keepAlive: true, maxSockets: CONNECTIONS, timeout: IDLE_MILLIS });
+    this.pool = new Pool(this.#protocol.Agent);
   }
 
   get isResting(): boolean {
@@ -74,39 +93,54 @@ export class Endpoint {
   }
 
   /** The JSON object of a complete response with status 200. Anything else throws. */
-  async call(request: Request, signal: AbortSignal): Promise<Record<string, unknown>> {
-    const body = await readObject(await this.#open(request, signal, this.#agent));
-    if (!body) throw new Failure("the response is not a JSON object");
-    return body;
+  async call(request: Request, attempt: Attempt): Promise<Record<string, unknown>> {
+    this.#running.add(attempt);
+    try {
+      const body = await readObject(await this.#open(request, attempt.stop.signal, attempt));
+      if (!body) throw new Failure("the response is not a JSON object");
+      return body;
+    } finally {
+      this.#running.delete(attempt);
+    }
   }
 
   /** An endless response with status 200, on a connection outside the pool. */
   stream(request: Request, signal: AbortSignal): Promise<http.IncomingMessage> {
-    return this.#open(request, signal, false);
+    return this.#open(request, signal);
   }
 
   close(): void {
-    this.#agent.destroy();
+    for (const attempt of this.#running) attempt.stop.abort();
+    this.pool.agent.destroy();
   }
 
   async #open(
-    request: Request, signal: AbortSignal, agent: http.Agent | false,
+    request: Request, signal: AbortSignal, attempt?: Attempt,
   ): Promise<http.IncomingMessage> {
+    const { method, body } = request;
     const headers: Record<string, string> =
       { ...request.headers, Authorization: `Bearer ${this.#key}` };
-    if (request.body !== undefined) headers["Content-Type"] = "application/json";
-    const options = { ...this.#tls, method: request.method, headers, agent, signal };
+    if (body !== undefined) headers["Content-Type"] = "application/json";
+    const options: http.RequestOptions = {
+      ...this.#tls, method, headers, signal, agent: attempt?.agent ?? false,
+      lookup: this.pool.lookup, autoSelectFamily: true,
+      autoSelectFamilyAttemptTimeout: attempt && Math.ceil(attempt.dialMillis),
+    };
     let reply: http.IncomingMessage | undefined;
     while (!reply) {
       reply = await new Promise<http.IncomingMessage | undefined>((resolve, reject) => {
         const sent = this.#protocol.request(this.#base + request.path, options, resolve);
         sent.on("error", (error) => {
-          // The node closed a pooled connection, or has restarted. Each repeat uses one up.
+          // The node closed a pooled connection, or has restarted.
           const wasClosed = sent.reusedSocket && ["ECONNRESET", "EPIPE"].includes(error.code ?? "");
-          if (wasClosed && !signal.aborted) resolve(undefined);
-          else reject(error);
+          if (!attempt || !wasClosed || signal.aborted) return reject(error);
+          closeIdle(attempt.agent);
+          return resolve(undefined);
         });
-        sent.end(request.body);
+        if (attempt) {
+          this.#watch(sent, attempt, () => typeof body === "function" && sent.end(body(attempt)));
+        }
+        if (typeof body !== "function") sent.end(body);
       });
     }
     const status = reply.statusCode ?? 0;
@@ -115,6 +149,26 @@ export class Endpoint {
     const detail = (await readObject(reply))?.detail;
     if (typeof detail !== "string") throw new Failure(`status ${status}`, status);
     throw new Failure(`${status} ${detail.slice(0, 300)}`, status, REFUSALS.includes(status));
+  }
+
+  /** Records what happens to the request's connection. */
+  #watch(sent: http.ClientRequest, attempt: Attempt, onReady: () => unknown): void {
+    sent.on("socket", (socket) => {
+      attempt.wasReused = !socket.connecting;
+      attempt.address = socket.connecting ? undefined : socket.remoteAddress;
+      if (attempt.wasReused) {
+        onReady();
+        return;
+      }
+      socket.once("connect", () => {
+        attempt.address = socket.remoteAddress;
+        // Each entry has the form ADDRESS:PORT, and the last one has connected.
+        for (const one of socket.autoSelectFamilyAttemptedAddresses?.slice(0, -1) ?? []) {
+          this.pool.avoid(one.replace(/:\d+$/, ""));
+        }
+      });
+      socket.once(this.#protocol === https ? "secureConnect" : "connect", onReady);
+    });
   }
 }
 

@@ -19,6 +19,16 @@ declare module "node:crypto" {
     algorithm: "sha256"): { update(text: string): { digest(encoding: "hex"): string } };
 }
 
+declare module "node:dns" {
+  export interface LookupAddress {
+    address: string;
+    family: number;
+  }
+  export function lookup(
+    name: string, options: { all: true },
+    done: (error: Error | null, found: LookupAddress[]) => void): void;
+}
+
 declare module "node:url" {
   export function domainToASCII(domain: string): string;
 }
@@ -50,9 +60,22 @@ declare module "node:stream" {
 }
 
 declare module "node:http" {
+  import { LookupAddress } from "node:dns";
   import { Readable } from "node:stream";
 
+  export type Lookup = (
+    name: string, options: { all?: boolean },
+    done: (error: Error | null, found?: string | LookupAddress[], family?: number) => void) => void;
+  export interface Socket {
+    connecting: boolean;
+    remoteAddress?: string;
+    autoSelectFamilyAttemptedAddresses?: string[];
+    once(event: "connect" | "secureConnect", listener: () => void): this;
+    destroy(): this;
+  }
   export class Agent {
+    freeSockets: Record<string, Socket[]>;
+    maxFreeSockets: number;
     constructor(options: { keepAlive: boolean; maxSockets: number; timeout: number });
     destroy(): void;
   }
@@ -63,6 +86,7 @@ declare module "node:http" {
   export interface ClientRequest {
     reusedSocket: boolean;
     on(event: "error", listener: (error: Error & { code?: string }) => void): this;
+    on(event: "socket", listener: (socket: Socket) => void): this;
     end(body?: string): this;
   }
   export interface RequestOptions {
@@ -70,6 +94,9 @@ declare module "node:http" {
     headers: Record<string, string>;
     agent: Agent | false;
     signal: AbortSignal;
+    lookup: Lookup;
+    autoSelectFamily: boolean;
+    autoSelectFamilyAttemptTimeout?: number;
   }
   export function request(
     url: string, options: RequestOptions, onReply: (reply: IncomingMessage) => void): ClientRequest;

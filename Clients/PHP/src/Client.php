@@ -34,6 +34,7 @@ final class Client
      *
      * @param list<string> $addresses
      * @param array<string, string>|null $attributes
+     * @param bool $failsOpen Tries new connections before it reports an outage.
      * @throws Refused
      */
     public function check(
@@ -45,10 +46,11 @@ final class Client
         ?string $message = null,
         ?array $attributes = null,
         ?float $deadline = null,
+        bool $failsOpen = false,
     ): Answers {
         $question = compact('stream', 'topic', 'tag', 'message', 'attributes');
         $question['uncounted_tag'] = $uncountedTag;
-        return $this->decide('/v1/check', $addresses, [], $question, $deadline);
+        return $this->decide('/v1/check', $addresses, [], $question, $deadline, $failsOpen);
     }
 
     /**
@@ -68,12 +70,14 @@ final class Client
         ?string $message = null,
         ?array $attributes = null,
         ?float $deadline = null,
+        bool $failsOpen = false,
     ): Answers {
         if ($refs && count($refs) !== count($addresses)) {
             throw new \InvalidArgumentException('pass one ref for each address');
         }
         $question = compact('stream', 'topic', 'tag', 'message', 'attributes');
-        return $this->decide('/v1/prepare', $addresses, array_values($refs), $question, $deadline);
+        $refs = array_values($refs);
+        return $this->decide('/v1/prepare', $addresses, $refs, $question, $deadline, $failsOpen);
     }
 
     /**
@@ -192,7 +196,9 @@ final class Client
         array $refs,
         array $body,
         ?float $deadline,
+        bool $failsOpen,
     ): Answers {
+        $deadline ??= $this->deadline;
         $body['topic'] ??= '*';
         $body['attributes'] = $body['attributes'] ?: null;
         // With an ID, a frequency cap counts the message once even if two nodes get the request.
@@ -202,14 +208,19 @@ final class Client
             $ids = array_slice($refs, $number * self::BATCH, self::BATCH);
             $body['refs'] = array_filter($ids, fn ($id) => $id !== null) ? $ids : null;
             $body['addresses'] = array_map(self::bare(...), $given);
-            $batches[] = $this->decideBatch($path, $given, $body, $deadline ?? $this->deadline);
+            $batches[] = $this->decideBatch($path, $given, $body, $deadline, $failsOpen);
         }
         return new Answers(array_merge(...$batches));
     }
 
     /** A node that is cut off still denies, so its decisions are kept while the next is tried. */
-    private function decideBatch(string $path, array $given, array $body, float $deadline): array
-    {
+    private function decideBatch(
+        string $path,
+        array $given,
+        array $body,
+        float $deadline,
+        bool $failsOpen,
+    ): array {
         $fresh = [microtime(true), microtime(true) + $this->freshFor];
         [$decided, $class] = [[], null];
         $read = function (array $response) use ($path, $given, $body, $fresh, &$decided, &$class) {
@@ -224,7 +235,7 @@ final class Client
             }
         };
         try {
-            $this->nodes()->post($path, $body, $deadline, $read);
+            $this->nodes()->post($path, $body, $deadline, $read, failsOpen: $failsOpen);
         } catch (Unavailable $error) {
             $isRejected = $error->getCode() === Unavailable::REJECTED;
             $result = ['reason' => $error->getMessage(), 'rejected' => $isRejected];

@@ -14,11 +14,9 @@ final class HttpNodes implements Nodes
     /** For this long, a node that failed is tried last, and a timeout is remembered. */
     private const REST_SECONDS = 5;
 
-    /** @var array<string, float> */
-    private array $restingUntil;
+    /** @var list<Endpoint> */
+    private readonly array $nodes;
     private float $stalledUntil = 0;
-    /** Keeps the connections open between requests. */
-    private readonly \CurlMultiHandle $transfers;
 
     /** @param array<int, mixed> $curlOptions */
     public function __construct(
@@ -33,8 +31,7 @@ final class HttpNodes implements Nodes
         if (!preg_match('/^[!-~]+$/D', $key)) {
             throw new \InvalidArgumentException('pass `key` or set QUELL_KEY');
         }
-        $this->restingUntil = array_fill_keys($list, 0.0);
-        $this->transfers = curl_multi_init();
+        $this->nodes = array_map(fn ($url) => new Endpoint($url), [...array_unique($list)]);
     }
 
     public function post(
@@ -44,113 +41,111 @@ final class HttpNodes implements Nodes
         \Closure $read,
         string $id = '',
         string $method = 'POST',
+        bool $failsOpen = false,
     ): mixed {
-        $start = self::now();
-        $json = json_encode(array_filter($body, fn ($one) => $one !== null), JSON_THROW_ON_ERROR);
-        $urls = array_keys($this->restingUntil);
-        shuffle($urls);
-        $rests = fn (string $url): bool => $this->restingUntil[$url] > $start;
-        usort($urls, fn ($a, $b) => $rests($a) <=> $rests($b));
-        $request = fn (string $url): \CurlHandle
-            => $this->request($method, rtrim($url, '/') . $path, $json, $id, $start + $seconds);
+        $start = Race::now();
+        $deadline = $start + $seconds;
+        $isCheck = in_array($path, ['/v1/check', '/v1/prepare'], true);
+        $sent = new Body($body, $isCheck);
+        $nodes = $this->nodes;
+        shuffle($nodes);
+        usort($nodes, fn ($a, $b) => ($a->restingUntil > $start) <=> ($b->restingUntil > $start));
+        $race = new Race(
+            $nodes,
+            fn (Transfer $one) => $this->configure($one, $method, $path, $sent, $id, $deadline),
+            $deadline,
+            // Even the last node gets two such fractions of the time.
+            $seconds / (count($nodes) + 1),
+            $isCheck || $id !== '' || $method === 'GET',
+            $failsOpen,
+        );
         [$causes, $refused, $codes] = [[], false, []];
-        // Even the last node gets two such fractions of the time.
-        foreach ($this->race($urls, $request, $seconds / (count($urls) + 1)) as $url => $curl) {
-            try {
-                $result = $read(self::response($curl, $method));
-                $this->stalledUntil = 0;
-                return $result;
-            } catch (Refused $error) {
-                $refused = true;
-            } catch (Unavailable $error) {
-                $this->restingUntil[$url] = self::now() + self::REST_SECONDS;
-                $codes[] = $error->getCode();
+        try {
+            while ($transfer = $race->next()) {
+                $decisions = [];
+                try {
+                    $response = self::response($transfer->curl, $method);
+                    $decisions = array_column((array) ($response['results'] ?? []), 'decision');
+                    $result = $read($response);
+                    $this->stalledUntil = 0;
+                    $race->succeed($transfer, in_array('allow', $decisions, true));
+                    return $result;
+                } catch (Refused $error) {
+                    $refused = true;
+                } catch (Unavailable $error) {
+                    $transfer->node->restingUntil = Race::now() + self::REST_SECONDS;
+                    $codes[] = $error->getCode();
+                }
+                $causes[] = "{$transfer->node->url}: {$error->getMessage()}";
+                self::noteFailure($transfer, $decisions, $sent);
+                if ($refused || in_array(Unavailable::REJECTED, $codes, true)) {
+                    $race->failsOpen = false;
+                }
             }
-            $causes[] = "$url: {$error->getMessage()}";
+        } finally {
+            foreach ($race->stop() as $slow) {
+                $slow->node->restingUntil = Race::now() + self::REST_SECONDS;
+            }
         }
+        $race->fail();
+        $text = implode('; ', array_unique($causes));
         // A refusal must come from every node that responded: one may not know a new topic yet.
         if ($refused && !in_array(CURLE_OK, $codes, true)) {
-            throw new Refused(implode('; ', $causes));
+            throw new Refused($text);
         }
         $timedOut = in_array(CURLE_OPERATION_TIMEDOUT, $codes, true);
-        $this->stalledUntil = $timedOut ? self::now() + self::REST_SECONDS : 0;
+        $this->stalledUntil = $timedOut ? Race::now() + self::REST_SECONDS : 0;
         $isRejected = $refused || in_array(Unavailable::REJECTED, $codes, true);
-        throw new Unavailable(implode('; ', $causes), $isRejected ? Unavailable::REJECTED : 0);
+        throw new Unavailable($text, $isRejected ? Unavailable::REJECTED : 0);
     }
 
     public function isStalled(): bool
     {
-        return self::now() < $this->stalledUntil;
+        return Race::now() < $this->stalledUntil;
     }
 
-    private static function now(): float
+    /** @param list<mixed> $decisions */
+    private static function noteFailure(Transfer $transfer, array $decisions, Body $body): void
     {
-        return hrtime(true) / 1e9;
-    }
-
-    /**
-     * Yields each transfer as it ends. The next one starts then, or after $patience seconds.
-     *
-     * @param list<string> $waiting
-     * @param \Closure(string): \CurlHandle $request
-     * @return \Generator<string, \CurlHandle>
-     */
-    private function race(array $waiting, \Closure $request, float $patience): \Generator
-    {
-        [$running, $nextStart] = [[], 0];
-        try {
-            while ($waiting || $running) {
-                if ($waiting && self::now() >= $nextStart) {
-                    $url = array_shift($waiting);
-                    curl_multi_add_handle($this->transfers, $running[$url] = $request($url));
-                    $nextStart = self::now() + $patience;
-                }
-                $status = curl_multi_exec($this->transfers, $active);
-                if ($status !== CURLM_OK) {
-                    throw new Unavailable(curl_multi_strerror($status));
-                }
-                if ($ended = curl_multi_info_read($this->transfers)) {
-                    $url = array_search($ended['handle'], $running, true);
-                    curl_multi_remove_handle($this->transfers, $ended['handle']);
-                    unset($running[$url]);
-                    $nextStart = 0;
-                    yield $url => $ended['handle'];
-                } else {
-                    // curl returns sooner if a transfer makes progress or times out.
-                    $pause = $waiting ? max(0.001, $nextStart - self::now()) : $patience;
-                    curl_multi_select($this->transfers, $pause);
-                }
-            }
-        } finally {
-            foreach ($running as $url => $curl) {
-                curl_multi_remove_handle($this->transfers, $curl);
-                $this->restingUntil[$url] = self::now() + self::REST_SECONDS;
-            }
+        $status = $transfer->status();
+        $isRefusal = $status >= 300 && $status < 500;
+        $transfer->isSpent = $transfer->isSpent || $isRefusal;
+        $transfer->isUndecided = $status === 503 || in_array('unknown', $decisions, true);
+        $transfer->node->needsRenewal = $transfer->node->needsRenewal || $transfer->isUndecided;
+        // A gateway can return 500, 502 or 504 for a request that a node has counted.
+        if (($isRefusal || $transfer->isUndecided) && !in_array('allow', $decisions, true)) {
+            $body->releaseTag($transfer);
         }
     }
 
-    private function request(
+    private function configure(
+        Transfer $transfer,
         string $method,
-        string $url,
-        string $json,
+        string $path,
+        Body $body,
         string $id,
         float $deadline,
-    ): \CurlHandle {
-        $curl = curl_init();
-        if ($method !== 'GET') {
-            curl_setopt($curl, CURLOPT_POSTFIELDS, $json);
-        }
-        curl_setopt_array($curl, [
-            CURLOPT_URL => $url,
+    ): void {
+        curl_setopt_array($transfer->curl, ($method === 'GET' ? [] : $body->curlOptions()) + [
+            CURLOPT_URL => rtrim($transfer->node->url, '/') . $path,
             CURLOPT_CUSTOMREQUEST => $method,
             CURLOPT_RETURNTRANSFER => true,
-            CURLOPT_TIMEOUT_MS => max(1, (int) (($deadline - self::now()) * 1000)),
+            CURLOPT_TIMEOUT_MS => max(1, (int) (($deadline - Race::now()) * 1000)),
             CURLOPT_HTTPHEADER => [
                 "Authorization: Bearer $this->key", 'Content-Type: application/json', 'Expect:',
                 ...($id === '' ? [] : ['Idempotency-Key: ' . rawurlencode($id)]),
             ],
-        ] + $this->curlOptions + [CURLOPT_NOSIGNAL => true, CURLOPT_PROXY => '']);
-        return $curl;
+        ] + $this->curlOptions + [
+            CURLOPT_NOSIGNAL => true,
+            CURLOPT_PROXY => '',
+            CURLOPT_SHARE => $transfer->pool,
+            CURLOPT_FRESH_CONNECT => $transfer->isRenewal,
+            CURLOPT_RESOLVE => count($transfer->order) > 1
+                ? [$transfer->node->resolvedTo($transfer->order)] : [],
+            // Otherwise every renewal would return to the same address.
+            CURLOPT_DNS_SHUFFLE_ADDRESSES
+                => $transfer->isRenewal && !$transfer->isRepeat && !$transfer->order,
+        ]);
     }
 
     /** @return array<mixed> */

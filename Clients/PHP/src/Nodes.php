@@ -13,6 +13,7 @@ interface Nodes
      * @param array<string, mixed> $body
      * @param \Closure(array<mixed>): mixed $read
      * @param string $id The idempotency key, if any.
+     * @param bool $failsOpen Whether mail is sent unchecked if the call fails.
      */
     public function post(
         string $path,
@@ -21,6 +22,7 @@ interface Nodes
         \Closure $read,
         string $id = '',
         string $method = 'POST',
+        bool $failsOpen = false,
     ): mixed;
 
     /** True for a few seconds after a request has timed out. */

@@ -77,14 +77,16 @@ final class Connection {
     /// What makes it TLS; nil for plain bytes.
     private var session: TLSSession?
 
-    /// Resolves and connects, trying each address of the name in turn; with TLS it also proves who
-    /// is there.
+    /// Resolves the name, and connects to the first of its addresses that responds.
+    ///
+    /// With TLS it also proves who is there. `firstAddress` rotates the resolver's order.
     init(
         to endpoint: Endpoint,
         deadline: Deadline,
-        tls: ClientTLS = ClientTLS()
+        tls: ClientTLS = ClientTLS(),
+        firstAddress: Int = 0
     ) throws(ClientError) {
-        socket = try Connection.open(endpoint, deadline)
+        socket = try Connection.open(endpoint, deadline, firstAddress)
         if endpoint.isSecure { try startTLS(with: endpoint, deadline, tls) }
     }
 
@@ -107,7 +109,8 @@ final class Connection {
 
     private static func open(
         _ endpoint: Endpoint,
-        _ deadline: Deadline
+        _ deadline: Deadline,
+        _ firstAddress: Int
     ) throws(ClientError) -> Int32 {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
@@ -119,48 +122,87 @@ final class Connection {
             throw .unreachable("\(endpoint.authority): \(words ?? "name not found")")
         }
         defer { unsafe freeaddrinfo(found) }
+        var addresses: [addrinfo] = unsafe []
         var next = unsafe found
-        var last = Broken.lost
         while let address = unsafe next {
-            do {
-                return unsafe try Connection.open(address.pointee, deadline)
-            } catch { last = error }
+            unsafe addresses.append(address.pointee)
             unsafe next = address.pointee.ai_next
         }
-        throw .unreachable("\(endpoint.authority): \(last.text)")
+        let count: Int = unsafe addresses.count
+        do throws(Broken) {
+            return try firstToConnect(of: count, deadline) { (index: Int) throws(Broken) -> Int32 in
+                unsafe try startConnecting(to: addresses[(firstAddress + index) % count])
+            }
+        } catch { throw .unreachable("\(endpoint.authority): \(error.text)") }
     }
 
     deinit { close(socket) }
 
-    private static func open(
-        _ address: addrinfo,
-        _ deadline: Deadline
+    /// Starts the next address when one fails or is slow, and keeps waiting for the slow ones.
+    private static func firstToConnect(
+        of count: Int,
+        _ deadline: Deadline,
+        start: (Int) throws(Broken) -> Int32
     ) throws(Broken) -> Int32 {
+        let share: Int = Int(deadline.millisLeft) / (count + 1)
+        var pending: [pollfd] = []
+        defer { for entry in pending { close(entry.fd) } }
+        var started: Int = 0
+        var last: Broken = .lost
+        while started < count || !pending.isEmpty {
+            if started < count {
+                started += 1
+                do throws(Broken) {
+                    let socket: Int32 = try start(started - 1)
+                    pending.append(pollfd(fd: socket, events: Int16(POLLOUT), revents: 0))
+                } catch {
+                    last = error
+                    continue
+                }
+            }
+            let next: Deadline = deadline.earlier(afterMillis: min(share, ClientLimits.dialMillis))
+            let millis: Int32 = (started < count ? next : deadline).millisLeft
+            let size: nfds_t = nfds_t(pending.count)
+            if unsafe poll(&pending, size, millis) < 0, errno != EINTR {
+                throw .failed(call: "poll", code: errno)
+            }
+            guard let ready = pending.firstIndex(where: { $0.revents != 0 }) else {
+                if deadline.millisLeft == 0 { throw .late }
+                continue
+            }
+            let socket: Int32 = pending.remove(at: ready).fd
+            do throws(Broken) {
+                try finishConnecting(socket)
+                return socket
+            } catch {
+                close(socket)
+                last = error
+            }
+        }
+        throw last
+    }
+
+    private static func startConnecting(to address: addrinfo) throws(Broken) -> Int32 {
         let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         let socket = unsafe Glibc.socket(address.ai_family, kind, address.ai_protocol)
         guard socket >= 0 else { throw .failed(call: "socket", code: errno) }
-        do throws(Broken) {
-            if unsafe connect(socket, address.ai_addr, address.ai_addrlen) != 0 {
-                guard errno == EINPROGRESS || errno == EINTR else {
-                    throw .failed(call: "connect", code: errno)
-                }
-                _ = try wait(socket, for: POLLOUT, deadline)
-            }
-            var code: Int32 = 0
-            var size = socklen_t(MemoryLayout<Int32>.size)
-            guard unsafe getsockopt(socket, SOL_SOCKET, SO_ERROR, &code, &size) == 0, code == 0
-            else { throw .failed(call: "connect", code: code == 0 ? errno : code) }
-            // One small write a request: waiting to fill a segment would only add latency.
-            var on: Int32 = 1
-            let level = Int32(IPPROTO_TCP)
-            guard unsafe setsockopt(socket, level, TCP_NODELAY, &on, size) == 0 else {
-                throw .failed(call: "setsockopt", code: errno)
-            }
-        } catch {
-            close(socket)
-            throw error
+        if unsafe connect(socket, address.ai_addr, address.ai_addrlen) == 0 { return socket }
+        let code: Int32 = errno
+        if code == EINPROGRESS || code == EINTR { return socket }
+        close(socket)
+        throw .failed(call: "connect", code: code)
+    }
+
+    private static func finishConnecting(_ socket: Int32) throws(Broken) {
+        var code: Int32 = 0
+        var size = socklen_t(MemoryLayout<Int32>.size)
+        guard unsafe getsockopt(socket, SOL_SOCKET, SO_ERROR, &code, &size) == 0, code == 0
+        else { throw .failed(call: "connect", code: code == 0 ? errno : code) }
+        // One small write a request: waiting to fill a segment would only add latency.
+        var on: Int32 = 1
+        guard unsafe setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &on, size) == 0 else {
+            throw .failed(call: "setsockopt", code: errno)
         }
-        return socket
     }
 
     /// Waits until one of the events can happen; says which did.

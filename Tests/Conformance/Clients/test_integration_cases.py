@@ -1,16 +1,20 @@
 """One table of cases for all mail integrations and the milter, so that they cannot drift apart.
 
 In a case, `{ann}` and `{bob}` are new addresses, and `{lea}` has left the topic `news`. A second
-table, `FAILOVERS`, has what each client does when nodes are slow or fail.
+table, `FAILOVERS`, has what each client does when nodes are slow or fail, and a third,
+`CONDITIONS`, what it does when connections to one URL fail.
 """
 
 import contextlib
 import email.policy
 import json
 import re
+import signal
 import sys
 import threading
+import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from email.message import EmailMessage
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -19,14 +23,16 @@ import pytest
 
 import guide
 from api import Api
-from cluster import DEADLINE, ROOT, Cluster, address
+from cluster import DEADLINE, ROOT, Cluster, address, eventually
 from installing import environment, libraries, run
 from mailers import FRAMEWORKS, RECEIPT, Application
 from milter import PLACEHOLDER, MailServer, parsed, port_of
 from node_package import Project, needs_node
+from one_url import OneUrl, with_name
 from pretender import SILENCE, Asked, Pretender, reply, results
 from quell_client import Client, QuellError
 from sending import Sink
+from workers import TAG, Worker, asking
 
 pytestmark = pytest.mark.integration
 
@@ -364,3 +370,213 @@ def test_only_a_proxys_404_is_retried(own: Cluster, framework: str) -> None:
             with Pretender(lambda _, status=status: reply(b"<html>", f"{status} No")) as proxy:
                 outcome = fail_over_in(application, own, ([proxy.url], DEADLINE, address()))
             assert outcome == ("retried" if status == 404 else "refused"), status
+
+
+class Condition(NamedTuple):
+    """What happens to a worker that reaches Quell at one URL. `one_url.py` explains the roles."""
+
+    # The role of the connection that an earlier mail has left open.
+    old: str = "healthy"
+    # The roles of new connections, in order. The last one repeats.
+    new: tuple[str, ...] = ("healthy",)
+    # The roles of the first two addresses of a name, whose third address is healthy.
+    addresses: tuple[str, ...] = ()
+    # The most requests that the mails may need beyond one for each.
+    repeats: int = 1
+
+    @property
+    def is_outage(self) -> bool:
+        return self.new[-1] != "healthy"
+
+
+ROLES = ("silent", "reset", "502", "503", "cut off")
+CONDITIONS = {
+    "prompt nodes": Condition(repeats=0),
+    **{f"the idle connection: {role}": Condition(role) for role in ROLES},
+    **{f"the first connection: {role}": Condition(new=(role, "healthy")) for role in ROLES},
+    "three connections without a decision": Condition(
+        new=("cut off", "503", "cut off", "healthy"), repeats=3),
+    "two addresses: dead": Condition(addresses=("dead", "dead"), repeats=0),
+    **{f"two addresses: {role}": Condition(addresses=(role, role), repeats=2) for role in ROLES},
+    **{f"an outage: {role}": Condition(role, (role,), repeats=3) for role in ROLES[2:]},
+}
+CLIENTS = ("python", "django", "nodemailer", *FRAMEWORKS, "swift")
+# A silent connection costs a third of this time.
+SILENCE_DEADLINE = 15
+BLOCKED = "blocked@example.org"
+
+
+class Seen(NamedTuple):
+    """The statuses of the mails, and what they caused."""
+
+    statuses: list[str]
+    requests: int
+    connections: int
+    seconds: float
+    # The checks of the first mail that reached the node.
+    first: list[dict[str, Any]]
+
+
+def live_through(worker: Worker, case: Condition) -> Seen:
+    """Sends to a free and a blocked address in turn, so that a late answer would show."""
+    with OneUrl(worker.cluster, case.addresses) as url:
+        # Elsewhere, a client that waited for its deadline would hang the test.
+        is_silent = "silent" in (case.old, *case.new, *case.addresses)
+        worker.use(url.url, SILENCE_DEADLINE if is_silent else 20 * DEADLINE)
+        if case.old != "healthy":
+            assert worker.send(address()) == "sent"
+        url.change(case.old, case.new)
+        before, start = url.asked, time.monotonic()
+        statuses, first = [worker.send(address())], list(url.passed)
+        statuses += [worker.send(who) for _ in range(5) for who in (BLOCKED, address())]
+        asked = [one for one in url.asked if one not in before]
+        new = {one.connection for one in asked} - {one.connection for one in before}
+        return Seen(statuses, len(asked), len(new), time.monotonic() - start, first)
+
+
+@pytest.fixture(scope="module")
+def seen(request: pytest.FixtureRequest, own: Cluster,
+         tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[tuple[str, str], Any]]:
+    """Runs the selected rows. The clients run side by side, because they mostly wait."""
+    Api(own.node).suppress(BLOCKED, "*", "*", "legal")
+    prefix = with_name(tmp_path_factory.mktemp("name"))
+    rows = [(item.callspec.params["client"], item.callspec.params["title"])
+            for item in request.session.items
+            if "seen" in item.fixturenames and item.module is request.module]
+    found, workers = {}, {}
+    with contextlib.ExitStack() as stack:
+        for client, title in rows:
+            if guide.lack({"swift": "swift", "nodemailer": "js"}.get(client, "python")) or (
+                    CONDITIONS[title].addresses and not prefix):
+                continue
+            if client not in workers:
+                workers[client] = (stack.enter_context(Worker(client, own, prefix)),
+                                   stack.enter_context(ThreadPoolExecutor(1)))
+            worker, thread = workers[client]
+            found[client, title] = thread.submit(live_through, worker, CONDITIONS[title])
+        yield found
+
+
+# In an outage, Django calls the Python client again until FAIL_OPEN_AFTER has passed.
+@pytest.mark.parametrize("client, title", [
+    (client, title) for client in CLIENTS for title, case in CONDITIONS.items()
+    if not (client == "django" and case.is_outage)])
+def test_condition(seen: dict[tuple[str, str], Any], client: str, title: str) -> None:
+    if (client, title) not in seen:
+        pytest.skip("the client is not built, or this machine permits no mount namespace")
+    case, found = CONDITIONS[title], seen[client, title].result()
+    right, mails = ["sent"] + ["suppressed", "sent"] * 5, len(found.statuses)
+    if case.is_outage:
+        assert found.statuses == ["unknown" if client == "swift" else "unchecked"] * mails
+    elif client == "swift":
+        # It never fails open, so it keeps one mail for each bad connection instead of repeating.
+        kept = len(case.addresses) if case.repeats and case.addresses else len(case.new) - 1
+        assert found.statuses == ["unknown"] * kept + right[kept:]
+    else:
+        assert found.statuses == right
+    # During an outage, a client may try one new connection a second.
+    extra = case.repeats + case.is_outage * int(found.seconds)
+    assert found.requests <= mails + extra
+    # Ruby and Swift connect for each call.
+    assert found.connections <= (mails if client in ("rails", "swift") else 1) + extra
+    if found.first:
+        assert len({one["message"] for one in found.first}) == 1
+    if found.first and client != "swift":
+        assert [(one.get("tag"), one.get("uncounted_tag")) for one in found.first] == [
+            (TAG, None)] + [(None, TAG)] * (len(found.first) - 1)
+
+
+# Each program asks about a free address, and then twice about a blocked one. A request about HELD
+# brings the signal SIGUSR1, and is answered late.
+INTERRUPTIONS = {
+    "a fork": {
+        "python": "ask('FREE')\nif os.fork(): os.wait()\nask('BLOCKED')",
+        "ruby": "ask('FREE'); Process.wait(fork { ask('BLOCKED') }); ask('BLOCKED')",
+        "php": "$ask('FREE'); pcntl_fork() && pcntl_wait($status); $ask('BLOCKED');"},
+    "a time limit": {
+        "python": "signal.signal(signal.SIGUSR1, signal.default_int_handler); ask('FREE')\n"
+                  "try: ask('HELD')\nexcept KeyboardInterrupt: ask('BLOCKED'); ask('BLOCKED')",
+        "ruby": "trap('USR1') { raise Timeout::Error }; ask('FREE')\n"
+                "begin; ask('HELD'); rescue Timeout::Error; 2.times { ask('BLOCKED') }; end",
+        "php": "pcntl_signal(SIGUSR1, fn () => throw new LogicException()); $ask('FREE');"
+               "try { $ask('HELD'); } catch (LogicException) { $ask('BLOCKED'); }"
+               "$ask('BLOCKED');"},
+    "a call from a signal handler": {
+        "python": "signal.signal(signal.SIGUSR1, lambda *_: (ask('BLOCKED'), sys.exit()))\n"
+                  "atexit.register(ask, 'BLOCKED'); ask('FREE'); ask('HELD')",
+        "ruby": "trap('USR1') { ask('BLOCKED'); exit }; at_exit { ask('BLOCKED') }\n"
+                "ask('FREE'); ask('HELD')",
+        "php": "pcntl_signal(SIGUSR1, fn () => [$ask('BLOCKED'), exit()]);"
+               "register_shutdown_function($ask, 'BLOCKED'); $ask('FREE'); $ask('HELD');"},
+    "an exit handler": {
+        "python": "atexit.register(lambda: (ask('BLOCKED'), ask('BLOCKED'))); ask('FREE')",
+        "node": "process.once('beforeExit', () => ask('BLOCKED').then(() => ask('BLOCKED')));"
+                "ask('FREE');",
+        "ruby": "at_exit { 2.times { ask('BLOCKED') } }; ask('FREE')",
+        "php": "register_shutdown_function(fn () => [$ask('BLOCKED'), $ask('BLOCKED')]);"
+               "$ask('FREE');"},
+}
+
+
+@pytest.mark.parametrize("title, language", [
+    pytest.param(title, language, marks=[needs_node] * (language == "node"))
+    for title, programs in INTERRUPTIONS.items() for language in programs])
+def test_interruption(own: Cluster, title: str, language: str) -> None:
+    """An answer reaches only the call that asked for it."""
+    people = {"FREE": address(), "HELD": address(), "BLOCKED": address()}
+    Api(own.node).suppress(people["BLOCKED"], "*", "*", "legal")
+    has_moved_on = threading.Event()
+
+    def respond(asked: Asked) -> bytes:
+        if asked.addresses == [people["HELD"]]:
+            program.send_signal(signal.SIGUSR1)
+            # A signal that arrives just before the program blocks is handled after the response.
+            has_moved_on.wait(5)
+        elif asked.addresses == [people["BLOCKED"]]:
+            has_moved_on.set()
+        return reply(Api(own.node).send("POST", asked.path, json.loads(asked.body)).body)
+
+    with Pretender(respond) as proxy, asking(
+            language, INTERRUPTIONS[title][language], own, proxy.url, **people) as program:
+        assert program.communicate(timeout=DEADLINE)[0].split() == ["allow", "deny", "deny"]
+    if title == "a fork":
+        assert proxy.asked[1].connection is not proxy.asked[0].connection
+
+
+@pytest.mark.parametrize("language", [
+    "python", pytest.param("node", marks=needs_node), "ruby", "php"])
+def test_mail_that_waits_leaves_a_cut_off_node(own: Cluster, language: str) -> None:
+    """It is not repeated at once, but a later call gets a new connection."""
+    loop = {"python": "for _ in sys.stdin: ask('WHO')", "ruby": "$stdin.each_line { ask('WHO') }",
+            "node": "process.stdin.on('data', () => ask('WHO'));",
+            "php": "while (fgets(STDIN)) $ask('WHO');"}[language]
+    with OneUrl(own) as url, asking(language, loop, own, url.url, WHO=address()) as program:
+        def ask() -> str:
+            print(file=program.stdin, flush=True)
+            return program.stdout.readline().strip()
+
+        url.change("cut off", ("cut off", "healthy"))
+        assert (ask(), len(url.asked)) == ("unknown", 1)
+        eventually(lambda: ask() == "allow", "a new connection")
+        assert [ask(), ask()] == ["allow"] * 2
+
+
+@needs_node
+def test_node_repeats_only_what_may_arrive_twice(own: Cluster, tmp_path: Path) -> None:
+    """The first write and the observation get no response. The two mails to Ann must both count."""
+    def respond(asked: Asked) -> bytes:
+        if len(proxy.asked) in (2, 4):
+            return SILENCE
+        return reply(results(asked) if "check" in asked.path else {"id": "1", "durability": "all"})
+
+    with Pretender(respond) as proxy:
+        Project(tmp_path, [proxy.url], own.api_key).evaluate("""
+            const quell = client({ deadlineMs: 6000 });
+            await Promise.all(["ann@x.org", "ANN@x.org"].map((one) => quell.check([one], NEWS)));
+            await quell.suppress("ann@x.org", NEWS);
+            await quell.observe(["ann@x.org"], NEWS);
+            return null;""")
+    check, write, repeat, *observations = proxy.asked
+    assert len(check.addresses) == 2 and "message" not in json.loads(check.body)
+    assert write.headers["idempotency-key"] == repeat.headers["idempotency-key"]
+    assert len(observations) <= 1

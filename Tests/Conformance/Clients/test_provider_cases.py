@@ -215,6 +215,38 @@ def test_rails_retries_an_attempt_in_which_every_copy_was_throttled(senders, nam
     senders.assert_own_links([ANN, BOB])
 
 
+@pytest.mark.parametrize("name", [row(name) for name in ADAPTERS if name.endswith("mailgun")])
+def test_status_420_is_retried(senders, name, monkeypatch):
+    monkeypatch.setattr(senders.api, "throttle_status", 420)
+    throttled = (BOB, BOB) if name.startswith("rails") else (BOB,)  # Rails always retries once.
+    assert not senders.send(name, mail(ANN, BOB, text=LINK), throttled)["error"]
+    senders.assert_own_links([ANN, BOB])
+
+
+@pytest.mark.parametrize("method", ["ses_bulk", "sparkpost"])
+@pytest.mark.parametrize("headers", [{}, RECEIPT])
+def test_rails_retries_throttling_without_a_status(senders, method, headers, monkeypatch):
+    """A receipt stays one request, in whose response SES mixes accepted and throttled entries."""
+    monkeypatch.setitem(ADAPTERS, method, Adapter("rails", method))
+    assert not senders.send(method, mail(ANN, BOB, CY, headers=headers), (BOB, BOB))["error"]
+    assert sorted(one.address for one in senders.api.inbox) == [ANN, BOB, CY]
+
+
+@needs_node
+def test_nodemailer_retries_what_ses_throttles_with_status_200(senders, tmp_path):
+    project = Project(tmp_path, [senders.cluster.node.http], senders.cluster.api_key)
+    assert project.evaluate("""
+        const results = [{ BulkEmailEntryResults: [{ Status: "SUCCESS" }] },
+                         { BulkEmailEntryResults: [{ Status: "ACCOUNT_THROTTLED" }] },
+                         { Status: [{ Status: "Success" }] },
+                         { Status: [{ Status: "AccountThrottled" }] }], calls = [];
+        const send = ({ data }, done) => done(null, results[calls.push(data.to) - 1]);
+        const mailer = useQuell(createTransport({ name: "API", send }), client(), NEWS);
+        await mailer.sendMail(given);
+        return [calls, (await failure(() => mailer.sendMail({ to: calls[0] }))).mayRetry];
+        """, to=[ANN, BOB]) == [[ANN, BOB, BOB, ANN], True]
+
+
 def test_messenger_retries_for_as_long_as_copies_get_through(senders):
     """Its `max_retries` is 3, and the provider accepts one copy in each attempt."""
     people = [f"reader{number}@example.org" for number in range(6)]

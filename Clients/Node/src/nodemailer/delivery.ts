@@ -8,7 +8,9 @@ import type { Logger, Quell } from "../client";
 import type { FailOpen } from "../outage";
 import type { ChosenOptions } from "./options";
 import { watchHeaders } from "./providers";
-import { isNetworkError, isThrottled, refusalStatus, refusesSender } from "./refusals";
+import {
+  hiddenThrottling, isNetworkError, isThrottled, refusalStatus, refusesSender,
+} from "./refusals";
 import type { RecipientResult } from "./results";
 import { type Mail, obeysEnvelope, POOL, submit, type Transport } from "./shapes";
 import { NO_LINK, type Template } from "./template";
@@ -153,6 +155,8 @@ export class Delivery {
       watchHeaders(copy, transport) : undefined;
     try {
       const result = await submit(transport, copy);
+      const throttling = hiddenThrottling(result);
+      if (throttling) return this.#failure("retry", throttling);
       this.template.acceptedCopies += 1;
       if (hasLostHeaders?.() && !this.context.losesHeaders) {
         this.context.losesHeaders = true;

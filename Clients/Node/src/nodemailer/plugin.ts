@@ -87,8 +87,8 @@ export function useQuell<T extends Transporter>(
   requirePositive(failOpenAfterMs, "failOpenAfterMs");
   const planner = new Planner(new Rules(rules, classify), defaults,
     mode === "suppress" ? { unsubscribeHeaders: false, returnPath: false } : {});
-  const failOpen =
-    failOpenStreams && new FailOpen(failOpenStreams, quell.hurried(failOpenAfterMs), logger);
+  const failOpen = failOpenStreams &&
+    new FailOpen(failOpenStreams, quell.hurried(failOpenAfterMs, true), logger);
   const context: Context = { quell, failOpen, logger, keepsSender: false, losesHeaders: false };
   const connections = transport.name === POOL && Number(transport.options?.maxConnections);
   const usual = Math.min(connections || DEFAULT_CONCURRENCY, BATCH_RECIPIENTS);

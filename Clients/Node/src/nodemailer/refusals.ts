@@ -17,6 +17,18 @@ interface TransportError extends Error {
 const NETWORK_ERRORS = ["ECONNECTION", "ESOCKET", "ETIMEDOUT", "EDNS"];
 /** Node's codes for a connection that was never made. */
 const CONNECT_ERRORS = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN"];
+/** What SES reports for an entry of a bulk request that it may accept later, in both APIs. */
+const SES_DEFERRAL = /^(ACCOUNT_?THROTTLED|ACCOUNT_?DAILY_?QUOTA_?EXCEEDED|TRANSIENT_?FAILURE)$/i;
+
+/** The error for a copy that SES has throttled inside a response with status 200, if any. */
+export function hiddenThrottling(result: unknown): Error | undefined {
+  const { BulkEmailEntryResults, Status } = (result ?? {}) as Record<string, unknown>;
+  const entries = BulkEmailEntryResults ?? Status;
+  // A copy has one recipient, and so one entry.
+  const status = Array.isArray(entries) ? String(entries[0]?.Status) : "";
+  if (!SES_DEFERRAL.test(status)) return undefined;
+  return Object.assign(new Error(`SES did not accept the copy: ${status}`), { code: "Throttling" });
+}
 
 function httpStatus(error: TransportError): number {
   const { $metadata, statusCode, status, response, code } = error;
@@ -24,9 +36,9 @@ function httpStatus(error: TransportError): number {
     response?.statusCode ?? code);
 }
 
-/** The first version of the SES API reports its rate limit with status 400. */
+/** SparkPost and Mailgun use status 420, and the first version of the SES API uses 400. */
 export function isThrottled(error: TransportError): boolean {
-  return httpStatus(error) === 429 ||
+  return [420, 429].includes(httpStatus(error)) ||
     [error.code, error.name].some((word) => /^Throttling(Exception)?$/.test(String(word)));
 }
 

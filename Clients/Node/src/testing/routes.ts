@@ -1,6 +1,6 @@
 // A node in memory: the fake's responses to the routes of the HTTP API.
 
-import { Endpoint, type Request } from "../endpoint";
+import { type Attempt, Endpoint, type Request } from "../endpoint";
 import { Failure } from "../errors";
 import type { PreferenceChange } from "../preferences";
 import { personOf, type Records, refuse, type Scope } from "./records";
@@ -29,8 +29,10 @@ export class FakeNode extends Endpoint {
     super("http://quell.invalid", "fake");
   }
 
-  override async call(request: Request): Promise<Response> {
+  override async call(given: Request, attempt: Attempt): Promise<Response> {
     if (this.isDown) throw new Failure("the fake is down");
+    const body = typeof given.body === "function" ? given.body(attempt) : given.body;
+    const request = { ...given, body };
     const key = request.headers?.["Idempotency-Key"];
     if (!key) return this.#respond(request);
     const first =
@@ -44,7 +46,7 @@ export class FakeNode extends Endpoint {
     return unsupported("the change feed");
   }
 
-  #respond({ method, path, body }: Request): Response {
+  #respond({ method, path, body }: Request & { body?: string }): Response {
     const [route, query] = path.split("?");
     const fields: Fields = JSON.parse(body ?? "{}");
     new URLSearchParams(query).forEach((value, name) => Object.assign(fields, { [name]: value }));

@@ -19,8 +19,9 @@ final class Delivery
     /** Symfony's messages for an SMTP reply, a broken connection and an exhausted failover. */
     private const OUTAGE
         = '/^(Expected response code|Unable to (read|write|connect)|(All|No) transports f)/';
+    /** SparkPost and Mailgun use status 420. */
     private const THROTTLED_CODES
-        = [429, 'Throttling', 'ThrottlingException', 'TooManyRequestsException'];
+        = [420, 429, 'Throttling', 'ThrottlingException', 'TooManyRequestsException'];
     /** The words of SES, also over SMTP, and of Resend, whose exception has no code. */
     private const THROTTLED_TEXT = '/Maximum sending rate exceeded|Reason: Too many requests/i';
 
@@ -155,6 +156,7 @@ final class Delivery
             $tagName => $this->plan->headers['tag'] ?? null,
             'message' => $this->plan->headers['message'] ?? $this->attempt->unfinished,
             'deadline' => $this->failsOpen() ? $this->settings->failOpenAfter : null,
+            'failsOpen' => $this->failsOpen(),
         ];
     }
 

@@ -27,17 +27,18 @@ module Quell
     end
 
     # Addresses that no node could decide are in `to_retry`. Raises Refused for a wrong request.
+    # With `fails_open`, the client tries new connections before it reports an outage.
     def check(addresses, stream:, topic: nil, tag: nil, uncounted_tag: nil, message: nil,
-              attributes: nil, deadline: nil)
+              attributes: nil, deadline: nil, fails_open: false)
       question = { stream:, topic:, tag:, uncounted_tag:, message:, attributes: }
-      decide("/v1/check", addresses, nil, question, deadline)
+      decide("/v1/check", addresses, nil, question, deadline, fails_open)
     end
 
     # Like `check`, and adds the link, headers and return path to each allow.
     def prepare(addresses, stream:, topic: nil, tag: nil, refs: nil, message: nil,
-                attributes: nil, deadline: nil)
+                attributes: nil, deadline: nil, fails_open: false)
       question = { stream:, topic:, tag:, message:, attributes: }
-      decide("/v1/prepare", addresses, refs, question, deadline)
+      decide("/v1/prepare", addresses, refs, question, deadline, fails_open)
     end
 
     # Stops mail to an address, and returns the node's response once the write is durable.
@@ -95,7 +96,7 @@ module Quell
       end
     end
 
-    def decide(path, addresses, refs, question, deadline)
+    def decide(path, addresses, refs, question, deadline, fails_open)
       raise ArgumentError, "pass the addresses as an array" unless addresses.is_a?(Array)
       raise ArgumentError, "pass one ref for each address" if refs && refs.size != addresses.size
 
@@ -105,15 +106,15 @@ module Quell
       Answers.new(addresses.zip(refs || []).each_slice(BATCH).flat_map do |pairs|
         given, ids = pairs.transpose
         body = { **question, addresses: given.map { |one| bare(one) }, refs: (ids if ids.any?) }
-        decide_batch(path, given, body, deadline || @deadline)
+        decide_batch(path, given, body, deadline || @deadline, fails_open)
       end)
     end
 
     # A node that is cut off still denies, so its decisions are kept while the next one is tried.
-    def decide_batch(path, given, body, deadline)
+    def decide_batch(path, given, body, deadline, fails_open)
       fresh = Time.now..(Time.now + @fresh_for)
       decided = []
-      @nodes.post(path, body, deadline) do |response|
+      @nodes.post(path, body, deadline, fails_open:) do |response|
         found = read(response, given, body[:addresses], fresh)
         raise Unavailable, "a link is missing" if path == "/v1/prepare" && found.any?(&:lacks_link?)
 

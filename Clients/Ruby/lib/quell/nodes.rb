@@ -4,6 +4,8 @@ require "json"
 require "net/http"
 require "openssl"
 require "timeout"
+require_relative "attempts"
+require_relative "endpoint"
 require_relative "race"
 
 module Quell
@@ -13,45 +15,60 @@ module Quell
   class Nodes
     # For this long, a node that failed is tried last, and a timeout of all nodes is remembered.
     REST_SECONDS = 5
+    CHECKS = %w[/v1/check /v1/prepare].freeze
     FAILURES = [Error, SystemCallError, IOError, SocketError, Timeout::Error, JSON::ParserError,
                 OpenSSL::SSL::SSLError, Net::HTTPBadResponse, Net::HTTPHeaderSyntaxError].freeze
 
     def initialize(urls, key, tls)
-      @urls = Array(urls).join(" ").scan(/[^\s,]+/).map { |url| URI(url.chomp("/")) }
-      unless @urls.any? && @urls.all?(URI::HTTP)
+      urls = Array(urls).join(" ").scan(/[^\s,]+/).map { |url| URI(url.chomp("/")) }
+      unless urls.any? && urls.all?(URI::HTTP)
         raise ArgumentError, "pass `nodes` or set QUELL_NODES, with http:// or https:// URLs"
       end
       raise ArgumentError, "pass `key` or set QUELL_KEY" unless /\A[!-~]+\z/.match?(key&.strip)
 
       @headers = { "Authorization" => "Bearer #{key.strip}", "Content-Type" => "application/json" }
-      @tls = tls
-      @resting_until = @urls.to_h { |url| [url, 0] }
+      @endpoints = urls.map { Endpoint.new(_1, tls) }
       @stalled_until = 0
     end
 
     # Returns what the block makes of a response. If it raises Unavailable, the next node is tried.
-    def post(path, body, seconds, headers = {}, method: "POST")
-      json = JSON.generate(body.compact) unless method == "GET"
-      urls = @urls.shuffle.partition { |url| @resting_until[url] < now }.flatten
-      race = Race.new(urls, seconds) do |url|
-        attempt { exchange(url, method, path, json, headers) }
+    # `fails_open` says that mail is sent unchecked if the call fails.
+    def post(path, body, seconds, headers = {}, method: "POST", fails_open: false)
+      process = Process.pid
+      endpoints = @endpoints.shuffle.partition { _1.resting_until < now }.flatten
+      attempts = Attempts.new(endpoints, (body.compact unless method == "GET"),
+                              CHECKS.include?(path))
+      # Even the last node gets two such fractions before the deadline.
+      race = Race.new(attempts.all, seconds, seconds.fdiv(endpoints.size + 1)) do |one|
+        attempt { exchange(one, seconds, method, path, headers) { attempts.json_for(one) } }
       end
-      failures = {}
-      race.each do |url, response|
+      failures = []
+      repeat = -> { attempts.repeat if failures.none? { |_, error| rejection?(error) } }
+      race.each((repeat if fails_open)) do |one, response|
         result = response.is_a?(Exception) ? response : attempt { yield response }
         unless result.is_a?(Exception)
           @stalled_until = 0
+          attempts.note_success(one, response)
           return result
         end
         # Another node may lack the newer opt-out, and report that the recipient has signed up.
         raise result if result.is_a?(Conflict)
 
-        failures[url] = result
-        rest(url) unless result.is_a?(Refused)
+        attempts.note_failure(one, response)
+        failures << [one.endpoint, result]
+        rest(one.endpoint) unless result.is_a?(Refused)
       end
-      raise combined(failures.merge(race.unfinished.to_h { [_1, Timeout::Error.new("timed out")] }))
+      # A signal handler has forked, and the requests belong to the parent. That is no outage.
+      raise Rejected, "the process forked during the request" unless process == Process.pid
+
+      attempts.note_outage
+      timeouts = race.unfinished.map { [_1.endpoint, Timeout::Error.new("timed out")] }
+      raise combined(failures + timeouts)
     ensure
-      race&.unfinished&.each { |url| rest(url) }
+      race&.unfinished&.each do |one|
+        rest(one.endpoint)
+        one.endpoint.avoid(one.address)
+      end
     end
 
     def stalled? = now < @stalled_until
@@ -63,8 +80,8 @@ module Quell
 
     def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
-    def rest(url)
-      @resting_until[url] = now + REST_SECONDS
+    def rest(endpoint)
+      endpoint.resting_until = now + REST_SECONDS
     end
 
     # Returns the block's value, or the failure that it raised.
@@ -76,21 +93,28 @@ module Quell
 
     # A refusal must come from every node that responded: one node may not know a new topic yet.
     def combined(failures)
-      text = failures.map { |url, error| "#{url.host}:#{url.port}: #{error.message}" }.join("; ")
-      errors = failures.values
+      text = failures.map { |one, error| "#{one.url.host}:#{one.url.port}: #{error.message}" }
+      text = text.uniq.join("; ")
+      errors = failures.map(&:last)
       refused = errors.any?(Refused)
       return Refused.new(text) if refused && errors.none? { _1.instance_of?(Unavailable) }
 
       @stalled_until = now + REST_SECONDS if errors.any?(Timeout::Error)
-      (refused || errors.any?(Rejected) ? Rejected : Unavailable).new(text)
+      (errors.any? { rejection?(_1) } ? Rejected : Unavailable).new(text)
     end
 
-    def exchange(url, method, path, json, headers)
-      options = { use_ssl: url.scheme == "https", **@tls }
-      response = Net::HTTP.start(url.hostname, url.port, nil, **options) do |to|
-        to.send_request(method, url.path + path, json, @headers.merge(headers))
+    def rejection?(error) = error.is_a?(Refused) || error.is_a?(Rejected)
+
+    # The block returns the body, once there is a connection.
+    def exchange(one, seconds, method, path, headers)
+      http, one.address = one.endpoint.connect(seconds)
+      begin
+        target = one.endpoint.url.path + path
+        response = http.send_request(method, target, yield, @headers.merge(headers))
+      ensure
+        http.finish if http.started?
       end
-      status = response.code.to_i
+      status = one.status = response.code.to_i
       return JSON.parse(response.body, symbolize_names: true) if status == 200
 
       cause = detail(response.body)

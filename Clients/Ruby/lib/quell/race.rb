@@ -1,61 +1,65 @@
 # frozen_string_literal: true
 
 module Quell
-  # Runs one block for several nodes, each in its own thread, under one deadline. A node starts when
-  # another has finished, or has been silent for a fraction of the time.
+  # Runs one block for several candidates, each in its own thread, under one deadline. A candidate
+  # starts when another has finished, or has been silent for `patience` seconds.
   class Race
-    def initialize(nodes, seconds, &request)
-      @waiting = nodes.dup
+    def initialize(candidates, seconds, patience, &request)
+      @waiting = candidates.dup
       @request = request
       @deadline = now + seconds
-      # Even the last node gets two such fractions before the deadline.
-      @patience = seconds.fdiv(nodes.size + 1)
+      @patience = patience
       @running = {}.compare_by_identity
-      @finished = []
-      @lock = Mutex.new
-      @arrival = ConditionVariable.new
+      @overdue_at = {}.compare_by_identity
+      @finished = Queue.new # Unlike a Mutex, it also works in a signal handler.
     end
 
-    # Yields each node with the block's value as it arrives. Leaving ends the remaining threads.
-    def each
-      while @waiting.any? || @running.any?
-        start(@waiting.shift) if @waiting.any?
-        node = wait(@waiting.any? ? [now + @patience, @deadline].min : @deadline)
-        break if !node && now >= @deadline
+    # Yields each candidate with the block's value as it arrives. Leaving ends the other threads.
+    # When all candidates have failed or are overdue, `reserve` may return a further one.
+    def each(reserve = nil)
+      while (time = now) < @deadline
+        candidate = @waiting.shift || (reserve&.call if overdue_at <= time)
+        start(candidate) if candidate
+        break if @running.empty?
 
-        yield node, @running.delete(node).value if node
+        ended = wait(next_start(reserve, time))
+        yield ended, @running.delete(ended).value if ended
       end
     ensure
-      @running.each_value(&:kill)
+      [*@running.values, *@waiter].each(&:kill)
     end
 
-    # The nodes that were called and have not been yielded.
+    # The candidates that were started and have not been yielded.
     def unfinished = @running.keys
 
     private
 
     def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
-    def start(node)
-      @running[node] = Thread.new do
+    def overdue_at = unfinished.map { @overdue_at[_1] }.max || 0
+
+    def next_start(reserve, time)
+      return [now + @patience, @deadline].min if @waiting.any?
+
+      reserve && overdue_at > time ? overdue_at : @deadline
+    end
+
+    def start(candidate)
+      @overdue_at[candidate] = now + ((@deadline - now) / 3)
+      @running[candidate] = Thread.new do
         Thread.current.report_on_exception = false # `value` raises it in the caller.
-        @request.call(node)
+        @request.call(candidate)
       ensure
-        @lock.synchronize do
-          @finished << node
-          @arrival.signal
-        end
+        @finished << candidate
       end
     end
 
-    # Returns a node that has finished, or nil at that time.
+    # Returns a candidate that has finished, or nil at that time. Ruby 3.1's Queue has no timeout.
     def wait(time)
-      @lock.synchronize do
-        while @finished.empty? && (left = time - now).positive?
-          @arrival.wait(@lock, left)
-        end
-        @finished.shift
-      end
+      @waiter ||= Thread.new { @finished.pop }
+      return unless @waiter.join([time - now, 0].max)
+
+      @waiter.value.tap { @waiter = nil }
     end
   end
 end

@@ -101,7 +101,7 @@ module Quell
       def question
         { stream: @plan.stream, topic: @plan.topic, attributes: @plan.attributes,
           message: @plan.header("message") || @mail.quell_unfinished,
-          deadline: (@settings.fail_open_after if fail_open?) }
+          deadline: (@settings.fail_open_after if fail_open?), fails_open: fail_open? }
       end
 
       def prepare(addresses)
@@ -184,7 +184,9 @@ module Quell
         refused = e.is_a?(Net::SMTPFatalError) || e.is_a?(Net::SMTPSyntaxError)
         addresses.each { |address| status[address] = :refused } if refused
       else
-        addresses.each do |address|
+        deferred = Throttling.deferred(@responses.last, copy)
+        @errors << Throttling::Deferred.new("SES has throttled a copy") if deferred.any?
+        (addresses - deferred).each do |address|
           status[address] = outcome
           @mail.quell_message_ids[address] = result.message_id
           @job&.record(fingerprint, address)

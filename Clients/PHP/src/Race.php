@@ -1,0 +1,210 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Quell;
+
+/**
+ * @internal The requests of one call. The next node is called when one fails or is slow. When no
+ * node is left, the request may be repeated on a new connection, because one bad connection is no
+ * outage. Nothing here outlives the call, so an interrupted call cannot answer a later one.
+ */
+final class Race
+{
+    /** New connections of one call, after each node has had its attempt. */
+    private const REPEATS = 3;
+    /** How long to wait for one address of a name, as RFC 8305 recommends. */
+    private const DIAL_SECONDS = 0.25;
+    /** How long an outage is remembered after the last call that failed. */
+    private const OUTAGE_SECONDS = 5;
+
+    private readonly \CurlMultiHandle $multi;
+    private readonly int $process;
+    /** @var list<Transfer> */
+    private array $started = [];
+    /** @var array<int, Transfer> By the ID of the curl handle. */
+    private array $running = [];
+    private float $nextStart = 0;
+
+    /**
+     * @param list<Endpoint> $waiting
+     * @param \Closure(Transfer): void $configure
+     * @param bool $isRepeatable Whether a node may carry out the request twice.
+     * @param bool $failsOpen Whether mail is sent unchecked if the call gets no decision.
+     */
+    public function __construct(
+        private array $waiting,
+        private readonly \Closure $configure,
+        private readonly float $deadline,
+        private readonly float $patience,
+        private readonly bool $isRepeatable,
+        public bool $failsOpen,
+    ) {
+        $this->multi = curl_multi_init();
+        $this->process = getmypid();
+    }
+
+    public static function now(): float
+    {
+        return hrtime(true) / 1e9;
+    }
+
+    /** Waits for the next transfer to end. Null if none is left. */
+    public function next(): ?Transfer
+    {
+        while (true) {
+            $before = self::now();
+            $this->startNext();
+            if (!$this->running) {
+                return null;
+            }
+            $status = curl_multi_exec($this->multi, $active);
+            if ($status !== CURLM_OK) {
+                throw new Unavailable(curl_multi_strerror($status));
+            }
+            // A signal handler has forked, and the connections are the parent's. That is no outage.
+            if (getmypid() !== $this->process) {
+                throw new Unavailable('the process forked during a request', Unavailable::REJECTED);
+            }
+            if ($ended = curl_multi_info_read($this->multi)) {
+                $this->nextStart = 0;
+                return $this->remove($this->running[spl_object_id($ended['handle'])]);
+            }
+            if (!$this->redial()) {
+                $this->wait($before);
+            }
+        }
+    }
+
+    /** Keeps the connection that has brought the result. A node that is cut off still denies. */
+    public function succeed(Transfer $winner, bool $hasAllowed): void
+    {
+        $winner->node->adopt($winner->pool, $this->process);
+        $winner->node->needsRenewal = false;
+        if ($hasAllowed || $winner->isRepeat) {
+            $winner->node->downUntil = 0;
+        }
+    }
+
+    public function fail(): void
+    {
+        foreach ($this->started as $one) {
+            if ($one->isRepeat || self::now() < $one->node->downUntil) {
+                $one->node->downUntil = self::now() + self::OUTAGE_SECONDS;
+            }
+            if ($one->isRenewal) {
+                $one->node->postponeRenewal();
+            }
+        }
+    }
+
+    /** @return list<Transfer> Those that were still running. */
+    public function stop(): array
+    {
+        return array_map($this->remove(...), array_values($this->running));
+    }
+
+    private function startNext(): void
+    {
+        if ($this->waiting) {
+            if (self::now() >= $this->nextStart) {
+                $node = array_shift($this->waiting);
+                // A call that fails open begins on the old connection, which may still deny.
+                $renews = !$this->failsOpen && $node->needsRenewal && $node->takeRenewal();
+                $this->start(new Transfer($node, $renews));
+            }
+            return;
+        }
+        $now = self::now();
+        $repeats = count(array_filter($this->started, fn ($one) => $one->isRepeat));
+        if ($repeats === self::REPEATS || $now < $this->overdueAt() || $now >= $this->deadline) {
+            return;
+        }
+        foreach ($this->started as $one) {
+            if ($this->deservesRepeat($one)) {
+                $one->isSpent = true;
+                $this->start(new Transfer($one->node, true, true, $one->nextOrder()));
+                return;
+            }
+        }
+    }
+
+    private function deservesRepeat(Transfer $one): bool
+    {
+        if ($one->isSpent) {
+            return false;
+        }
+        if ($one->wasClosed()) {
+            return true;
+        }
+        if ($one->wasReused() && isset($this->running[spl_object_id($one->curl)])) {
+            return $this->isRepeatable;
+        }
+        if (!$this->failsOpen) {
+            return false;
+        }
+        $earlier = array_filter($this->started, fn ($other) => $other->node === $one->node);
+        $new = array_filter($earlier, fn ($other) => !$other->wasReused());
+        return ($one->isUndecided || count($earlier) < 2 || count($new) < count($one->nextOrder()))
+            && (self::now() >= $one->node->downUntil || $one->node->takeRenewal());
+    }
+
+    private function start(Transfer $transfer): void
+    {
+        ($this->configure)($transfer);
+        $now = self::now();
+        $left = $this->deadline - $now;
+        $transfer->overdueAt = $now + $left / ($this->failsOpen ? 3 : 2);
+        $transfer->redialsAt = $now + min(self::DIAL_SECONDS, $left / 4);
+        $this->nextStart = $now + $this->patience;
+        $this->started[] = $this->running[spl_object_id($transfer->curl)] = $transfer;
+        curl_multi_add_handle($this->multi, $transfer->curl);
+    }
+
+    /**
+     * Replaces a transfer whose address does not accept the connection, and which has therefore
+     * sent nothing. Alone, curl would spend half of the deadline on each address.
+     */
+    private function redial(): bool
+    {
+        foreach ($this->running as $one) {
+            if (self::now() < $one->redialsAt) {
+                continue;
+            }
+            $one->redialsAt = INF;
+            $order = $one->isConnecting() ? $one->nextOrder() : [];
+            if (count($order) > ++$one->dials) {
+                $next = new Transfer($one->node, true, $one->isRepeat, $order);
+                $next->dials = $one->dials;
+                array_splice($this->started, array_search($one, $this->started, true), 1);
+                $this->remove($one);
+                $this->start($next);
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Waits for the first event that was not due at $before, or until a transfer progresses. */
+    private function wait(float $before): void
+    {
+        $times = [
+            $this->waiting ? max($this->nextStart, self::now()) : $this->overdueAt(),
+            ...array_column($this->running, 'redialsAt'),
+        ];
+        $times = [$before + $this->patience, ...array_filter($times, fn ($one) => $one > $before)];
+        curl_multi_select($this->multi, max(0.001, min($times) - self::now()));
+    }
+
+    private function overdueAt(): float
+    {
+        return max([0, ...array_column($this->running, 'overdueAt')]);
+    }
+
+    private function remove(Transfer $transfer): Transfer
+    {
+        curl_multi_remove_handle($this->multi, $transfer->curl);
+        unset($this->running[spl_object_id($transfer->curl)]);
+        return $transfer;
+    }
+}

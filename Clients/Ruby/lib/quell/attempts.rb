@@ -1,0 +1,74 @@
+# frozen_string_literal: true
+
+require "json"
+
+module Quell
+  # The requests of one call. Before mail leaves unchecked, the call is repeated on new connections,
+  # because one bad connection is no outage. A campaign counts every request with `tag`, so only one
+  # attempt at a time has it. The others send `uncounted_tag`, which only the rules see.
+  class Attempts
+    REPEATS = 3
+
+    # `undecided` is true after `unknown` or 503, and `spent` once there is no reason to repeat it.
+    Attempt = Struct.new(:endpoint, :repeat, :address, :status, :counts, :undecided, :spent)
+
+    attr_reader :all
+
+    def initialize(endpoints, body, decides)
+      @all = endpoints.map { Attempt.new(_1) }
+      @json = JSON.generate(body) if body
+      @body = body
+      @decides = decides
+      @tag = Queue.new << true if decides && body[:tag]
+    end
+
+    # The body for an attempt that has connected.
+    def json_for(attempt)
+      attempt.counts = @tag&.pop(true)
+      @json
+    rescue ThreadError # Another attempt has the tag.
+      JSON.generate(@body.transform_keys(tag: :uncounted_tag))
+    end
+
+    # Returns a further attempt, or nil.
+    def repeat
+      return if all.count(&:repeat) == REPEATS
+
+      failed = all.find { worth_repeating?(_1) && _1.endpoint.take_repeat } or return
+      failed.spent = true
+      failed.endpoint.avoid(failed.address)
+      Attempt.new(failed.endpoint, true).tap { all << _1 }
+    end
+
+    # A node that is cut off still denies, so a first attempt's deny does not end an outage.
+    def note_success(attempt, response)
+      attempt.endpoint.end_outage if attempt.repeat || decisions(response).include?("allow")
+    end
+
+    def note_failure(attempt, response)
+      found = decisions(response)
+      refused = (300...500).cover?(attempt.status)
+      attempt.undecided = attempt.status == 503 || found.include?("unknown")
+      refused ? attempt.spent = true : attempt.endpoint.avoid(attempt.address)
+      # A gateway can return 500, 502 or 504 for a request that a node has counted.
+      @tag << true if attempt.counts && (refused || attempt.undecided) && !found.include?("allow")
+    end
+
+    def note_outage = all.each { _1.endpoint.note_failure(_1.repeat) }
+
+    private
+
+    def decisions(response)
+      return [] unless @decides && (response in { results: Array => results })
+
+      results.grep(Hash).map { _1[:decision] }
+    end
+
+    def worth_repeating?(attempt)
+      return false if attempt.spent
+
+      count = all.count { _1.endpoint == attempt.endpoint }
+      attempt.undecided || count < [2, attempt.endpoint.address_count].max
+    end
+  end
+end
