@@ -118,7 +118,9 @@ public struct Core: Sendable {
     var relays: Relays?
     var firstsCount: UInt64 = 0
     var repeatedCount: UInt64 = 0
-    var pulling = Pulling()
+    var pulling: Pulling
+    /// The lag and distance of each peer; the shell keeps this current.
+    package var lines: Lines = Lines()
     var lists: ListBacklog = ListBacklog()
     /// How full the recipient filter is; the shell keeps this current.
     package var filterLoad: FilterLoad = .normal
@@ -171,6 +173,7 @@ public struct Core: Sendable {
         isJoining = boot.isJoining && !boot.voters.hasFounder(boot.own)
         bounds = boot.bounds
         bugs = boot.bugs
+        pulling = Pulling(bugs: boot.bugs)
         gate = AckGate(own: boot.own, voters: boot.voters, held: boot.held, bugs: boot.bugs)
         freshness = Freshness(voters: boot.voters, bugs: boot.bugs)
         history = HeldHistory(stepsCount: boot.bounds.heldStepsCount)

@@ -7,7 +7,7 @@
 //     ask        ──► what this voter has committed, unless it is a learner
 //     pull       ──► from memory what is recent, from the state the rest;  page ──► own log
 
-import Suppression
+package import Suppression
 
 extension Core {
     mutating func linked(_ peer: Peer, into effects: inout [Effect]) {
@@ -219,11 +219,27 @@ extension Core {
         let overdue = exchange.overdue(theirs, arrived: arrived, now: now.bootNanos) {
             isOverlaid || links.isLinked($0)
         }
-        guard !overdue.isEmpty, pulling.mayAsk(node, now: now.running) else { return }
-        pull(overdue, from: node, now: now, into: &effects)
+        if !overdue.isEmpty { offered(overdue, by: node, now: now, into: &effects) }
     }
 
-    mutating func pull(
+    /// Pulls writes that a peer has, unless another pull comes first.
+    mutating func offered(
+        _ offer: HeldSet,
+        by node: NodeID,
+        now: Instant,
+        into effects: inout [Effect]
+    ) {
+        let chosen: HeldSet = pulling.choose(
+            from: offer,
+            of: node,
+            arrived: arrived,
+            lines: lines,
+            now: now.running
+        )
+        if !chosen.isEmpty { pull(chosen, from: node, now: now, into: &effects) }
+    }
+
+    private mutating func pull(
         _ missing: HeldSet,
         from donor: NodeID,
         now: Instant,
@@ -237,7 +253,7 @@ extension Core {
             bytesPerSecond: bounds.pullBytesPerSecond,
             now: now.running
         )
-        carryOut(step, into: &effects)
+        carryOut(step, now: now, into: &effects)
     }
 
     /// Changes how fast this node downloads from its peers, from the next page on.
@@ -247,28 +263,45 @@ extension Core {
 
     /// Asks for the next page, or closes the pull, once the log and the state have what came.
     mutating func goOnPulling(now: Instant, into effects: inout [Effect]) {
-        guard !pulling.isIdle else { return }
-        let step = pulling.advance(
-            settled: settledThrough,
-            hasRoom: hasRoomForPage,
-            bytesPerSecond: bounds.pullBytesPerSecond,
-            now: now.running
-        )
-        carryOut(step, into: &effects)
-        let more = pulling.takeRest().subtracting(arrived)
-        guard !more.isEmpty, spread.peer(pulling.donor) != nil else { return }
-        pull(more, from: pulling.donor, now: now, into: &effects)
+        for donor in pulling.donors {
+            let step = pulling.advance(
+                from: donor,
+                settled: settledThrough,
+                hasRoom: hasRoomForPage,
+                lines: lines,
+                bytesPerSecond: bounds.pullBytesPerSecond,
+                now: now.running
+            )
+            carryOut(step, now: now, into: &effects)
+        }
     }
 
-    private mutating func carryOut(_ step: Pulling.Step, into effects: inout [Effect]) {
+    /// Whether this node lacks writes that a slow line is delivering, to it or to a peer.
+    package var isCatchingUpSlowly: Bool { !pulling.slowDonors.isEmpty }
+
+    /// The peers whose line this node needs for catching up.
+    package var peersOnSlowLines: [NodeID] {
+        guard isCatchingUpSlowly else { return [] }
+        return spread.holders.filter { pulling.slowDonors.sharesLine(with: $0, lines) }
+    }
+
+    private mutating func carryOut(
+        _ step: Pulling.Step,
+        now: Instant,
+        into effects: inout [Effect]
+    ) {
         switch step {
         case .rest: break
         case .ask(let donor, let number, let wanted, let after):
             let message = Message.pull(number: number, wanted: wanted, after: after)
             effects.append(.send(to: donor, message))
-        case .close(let set):
-            pulling.closed(at: nextLocalSequence)
+        case .close(let donor, let set):
+            pulling.closed(from: donor, at: nextLocalSequence)
             persist(.note(.holds(set)), isShown: false, into: &effects)
+        case .more(let donor, let rest):
+            let more: HeldSet = rest.subtracting(arrived)
+            guard !more.isEmpty, spread.peer(donor) != nil else { return }
+            pull(more, from: donor, now: now, into: &effects)
         }
     }
 
@@ -297,7 +330,7 @@ extension Core {
         if bugs.has(.heldRaisedPerPage), !pulling.wanted.isEmpty {
             persist(.note(.holds(pulling.wanted)), isShown: false, into: &effects)
         }
-        pulling.stored(through: nextLocalSequence - 1, isLast: page.isLast)
+        pulling.stored(from: node, through: nextLocalSequence - 1, isLast: page.isLast)
         goOnPulling(now: now, into: &effects)
     }
 

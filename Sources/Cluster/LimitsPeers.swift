@@ -50,8 +50,8 @@ extension Limits {
     public static let pageDotsCount = 1_024
     /// Bytes of entries after which a page ends; the entry that crosses it is below 767 KB.
     public static let pageBytes = 256 << 10
-    /// Writes that one pull asks for: what it brings counts only when all of it is there, so a cut
-    /// link or a crash repeats this much: four pages, 0.5 MB. Closing costs one commit more for it.
+    /// Writes that one pull asks for: what it brings counts only when it ends, so a crash repeats
+    /// this much: four pages, 0.5 MB. Closing costs one commit more for it.
     public static let pullDotsCount: UInt64 = 4_096
     /// Intervals of the writes that one pull asks for.
     public static let pullIntervalsCount = 4_096
@@ -67,8 +67,26 @@ extension Limits {
     static let pullImportedCount: Int = 1_048_576
     /// Suppressions in lists that a donor sends from memory beside a pull's first page: 1.5 MB.
     static let pullRecentCount: Int = 65_536
-    /// Nanoseconds to wait for a page before another donor is tried.
+    /// Nanoseconds to wait for a page, beyond the connection's lag, before another donor is tried.
     public static let pageDeadlineNanos: UInt64 = 2_000_000_000
+    /// Nanoseconds of waiting and of lag from which a pull is slow. Pings are up to 1.1 s apart, so
+    /// a fast line's lag stays below this.
+    static let slowPageNanos: UInt64 = 1_500_000_000
+    /// `pageDeadlineNanos` for a slow pull. TCP pauses for several round trips after a loss, so the
+    /// pull waits as long as a silent connection stays open.
+    static let slowPageDeadlineNanos: UInt64 = 5_000_000_000
+    /// The most nanoseconds that lag adds to a deadline: a full queue of 2 MiB at 56 kbit/s.
+    static let longestLagNanos: UInt64 = 300_000_000_000
+    /// A round trip below so many nanoseconds is within one site or region.
+    static let localRoundTripNanos: UInt64 = 10_000_000
+    /// Pulls at once: from three slow sites, and from one nearby peer.
+    static let pullsCount: Int = 4
+    /// An overtaken donor resumes when none of its writes has arrived for so many times the
+    /// duration of its last page.
+    static let pausedPagesCount: UInt64 = 2
+    /// Nanoseconds without progress after which a slow donor is forgotten: twice the 15 s in which
+    /// a silent connection is closed, dialed again and established.
+    static let slowDonorNanos: UInt64 = 30_000_000_000
     /// Pages that may be read for peers at once: one for each of 32 linked peers.
     public static let pageReadsCount = 32
 

@@ -237,6 +237,10 @@ public struct SeededBugs: Equatable, Sendable {
         case pullSkipsPurged
         /// An upstream node tells a cache node that a purged tenant's recipient has no records.
         case purgedTenantVouched
+        /// A page has a fixed deadline, and a pull that ends early discards its progress.
+        case slowPageDiscarded
+        /// A pull that ends early counts the writes beyond its last page as held.
+        case interruptedPullHoldsAll
     }
 
     private var bugs: [Bug] = []

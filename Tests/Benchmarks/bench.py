@@ -29,7 +29,8 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x
 
 BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
            "tenants", "years", "seal", "etcd", "busy-wait", "uncached", "beyond-memory", "platform",
-           "rotations", "idle", "idle-fleet", "thin-line", "catch-up", "join-clicks", "t", "z")
+           "rotations", "idle", "idle-fleet", "thin-line", "catch-up", "join-clicks",
+           "slow-lines", "t", "z")
 """Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y", "js", "scan",
@@ -149,6 +150,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from scripted import batch_rows, script_rows
     from secured import tls_rows
     from sending_day import sending_day_rows
+    from slow_lines import slow_line_rows
     from spreading import visible_rows
     from standing import counting_rows, latency_rows, memory_rows, start_rows, upkeep_rows
     from subscribed import subscription_rows
@@ -170,6 +172,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "catch-up": catch_up_rows, "join-clicks": clicked_join_rows,
             "etcd": etcd_rows, "busy-wait": busy_wait_rows, "idle": idle_rows,
             "idle-fleet": idle_fleet_rows, "thin-line": thin_line_rows,
+            "slow-lines": slow_line_rows,
             "uncached": uncached_rows, "beyond-memory": beyond_memory_rows,
             "js": script_rows, "tls": tls_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []

@@ -51,6 +51,7 @@ private struct Trio {
     /// Called at each tick.
     var atTick: (inout Trio) -> Void = { _ in }
     var gaps = RepairGaps()
+    var lines = Lines()
     /// Lookups happen at the next tick, and not at once.
     var delaysLookUps = false
     private var lookUps: [(effect: RepairEffect, at: Int)] = []
@@ -104,7 +105,8 @@ private struct Trio {
                 others: (0..<3).filter { $0 != at }.map {
                     (NodeID(raw: UInt64($0 + 1)), members[$0].isUp)
                 },
-                usesCuts: true
+                usesCuts: true,
+                lines: lines
             )
             var effects: [RepairEffect] = []
             members[at].machine.step(
@@ -257,6 +259,17 @@ private struct Trio {
         #expect(report.nanoseconds >= Limits.repairStallNanos)
         let again = try trio.run()
         #expect(again.failure == .incomplete && again.nanoseconds == 0, "it waits for them once")
+    }
+
+    @Test("a comparison waits longer for writes that a slow line delays", arguments: [0, 5])
+    func slowLine(lagSeconds: UInt64) throws {
+        var trio = Trio()
+        trio.apply(Write(101, at: 2), at: 1)
+        let lagNanos = lagSeconds * 1_000_000_000
+        trio.lines.measured(NodeID(raw: 2), lagNanos: lagNanos, roundTripNanos: nil)
+        let arrival = trio.now + 6_000_000_000
+        trio.atTick = { if $0.now == arrival { $0.apply(Write(101, at: 2), at: 0) } }
+        #expect(try trio.run().isEqual == (lagSeconds > 0))
     }
 
     @Test("the cut is taken after the rows", arguments: [nil, .cutBeforeRows] as [Bug?])

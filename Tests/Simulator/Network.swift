@@ -66,6 +66,7 @@ extension World {
         trace.add(UInt64(to))
         if isHealing { shell.healingBytes += bytesCount(of: message) }
         if cuts[from][to] || drops?(message, from, to) == true { return }
+        if sendOverLine(message, from: from, to: to) { return }
         let lossy = !isHealing
         if lossy, shell.wire.thousandths(swarm.lossThousandths) { return }
         let copies = lossy && shell.wire.thousandths(swarm.repeatThousandths) ? 2 : 1
@@ -80,7 +81,7 @@ extension World {
         }
     }
 
-    private func bytesCount(of message: Message) -> Int {
+    func bytesCount(of message: Message) -> Int {
         var bytes: [UInt8] = []
         message.encode(into: &bytes)
         return bytes.count

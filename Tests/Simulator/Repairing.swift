@@ -61,7 +61,9 @@ extension World {
             held: core.held,
             others: others(of: shell),
             usesCuts: swarm.usesCuts,
-            ordersHash: shell.purges.comparisonHash
+            ordersHash: shell.purges.comparisonHash,
+            lines: core.lines,
+            peersOnSlowLines: core.peersOnSlowLines
         )
         shell.desk?.machine.step(event, in: context, now: running, into: &effects)
         for effect in effects where shell.isUp { carryOut(effect, shell) }
@@ -126,7 +128,7 @@ extension World {
         var bytes: [UInt8] = []
         message.encode(into: &bytes)
         if isHealing { shell.healingBytes += bytes.count }
-        if cuts[from][to] { return }
+        if cuts[from][to] || sendOverLine(message, from: from, to: to) { return }
         let delay = shell.repairWire.within(20_000...(20_000 + swarm.delayMicros * 1_000))
         let moment = max(now + delay, repairArrival[from][to] + 1)
         repairArrival[from][to] = moment
@@ -242,7 +244,13 @@ extension World {
         }
         let others = others(of: shell)
         let running: RunningTime = shell.instant(now).running
-        switch shell.desk?.joining.ticked(held: core.held, others: others, now: running) {
+        let next: Joining.Step? = shell.desk?.joining.ticked(
+            held: core.held,
+            others: others,
+            isCatchingUpSlowly: core.isCatchingUpSlowly,
+            now: running
+        )
+        switch next {
         case .compare(let node):
             shell.desk?.orders.append(RepairOrder(waiting: [node], isForJoining: true))
         case .joined:

@@ -165,6 +165,10 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
                     Issue.record("\(violation)")
                 }
             }
+            if !isNarrow, seed % 8 == 3, let violation = LineStory.violation(seed: seed / 8) {
+                campaign.violations.append(violation)
+                Issue.record("\(violation)")
+            }
             guard !isNarrow, seed % 2 == 0 else { continue }
             drills += 1
             guard let violation: String = Drill.random(seed: seed).violation else { continue }

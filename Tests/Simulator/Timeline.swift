@@ -27,6 +27,8 @@ enum Action {
     case unlinked(Int, to: Int, link: Int)
     /// Two nodes try to connect.
     case connect(Int, Int)
+    /// The thin line moves some bytes.
+    case carry
     /// A cut of one direction ends.
     case mend(from: Int, to: Int)
     /// A stopped node goes on.
@@ -80,7 +82,7 @@ enum Action {
         case .stop: nil
         case .cache(let action): action.subject
         case .connect, .mend, .resume, .start, .makeRoom, .write, .ask, .fault,
-            .command, .strike, .tend, .misfortune, .undo, .order:
+            .command, .strike, .tend, .misfortune, .undo, .order, .carry:
             nil
         }
     }
@@ -118,6 +120,7 @@ enum Action {
         case .verify: 40
         case .order: 42
         case .slowCheck: 43
+        case .carry: 44
         }
     }
 }

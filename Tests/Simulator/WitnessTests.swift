@@ -143,6 +143,12 @@ private struct Story {
         }
     }
 
+    @Test("seed 78, whose pulls lose pages again and again, needs the pages that did arrive")
+    func lostPages() {
+        #expect(violation(seed: 78, bug: nil) == nil)
+        #expect(violation(seed: 78, bug: nil, gateBug: .slowPageDiscarded) != nil)
+    }
+
     @Test("each seeded bug is found", arguments: WitnessGuard.Bug.allCases)
     func seeded(bug: WitnessGuard.Bug) {
         let symptom: String =

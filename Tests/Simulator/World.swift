@@ -85,6 +85,8 @@ final class World {
     var refusedConsentsCount: Int = 0
     /// Whether to drop a message, by sender and receiver.
     var drops: ((Message, Int, Int) -> Bool)?
+    /// Nil unless one node is behind a line of limited bandwidth.
+    var line: ThinLine?
     private var effects: [Effect] = []
 
     init(seed: UInt64, _ swarm: Swarm, _ trim: Trim = Trim()) {
@@ -171,6 +173,8 @@ final class World {
         switch action {
         case .tick(let index, let life):
             if swarm.hasRunningClocks { shells[index].clock.tick(shells[index].kernelNanos(now)) }
+            let lines: Lines = lines(of: shells[index])
+            shells[index].core?.lines = lines
             step(shells[index], .ticked)
             if isDrill { tickDowntime(of: shells[index]) } else { testify(at: shells[index]) }
             tickWitness(of: shells[index])
@@ -208,6 +212,7 @@ final class World {
             step(shells[index], .linked(peer))
         case .unlinked(let index, let to, let link): unlinked(shells[index], to, link)
         case .connect(let a, let b): connect(a, b)
+        case .carry: carry()
         case .mend(let from, let to): cuts[from][to] = false
         case .resume(let index): resume(shells[index])
         case .start(let index, let life): start(shells[index], life)

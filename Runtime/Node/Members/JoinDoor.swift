@@ -46,7 +46,13 @@ final class JoinDriver {
         // A cluster that nobody has founded yet has no marks to compare.
         let known = node.catalog.registers.isEmpty ? [] : node.repairPeers
         let others = known.map { (node: $0.node, isLinked: $0.isLinked) }
-        switch joining.ticked(held: node.core.held, others: others, now: now) {
+        let step: Joining.Step = joining.ticked(
+            held: node.core.held,
+            others: others,
+            isCatchingUpSlowly: node.core.isCatchingUpSlowly,
+            now: now
+        )
+        switch step {
         case .rest: break
         case .compare(let id): beginComparing(id, now: now)
         case .joined:

@@ -795,6 +795,7 @@ final class NodeLoop: Turn {
             metrics.loopLag.record(nanoseconds: now - min(now, due))
         }
         lastTickNanos = now
+        core.lines = peers.lines
         step(.ticked)
         storeLocalAcknowledgments()
         feedTick()

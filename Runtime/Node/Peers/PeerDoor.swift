@@ -226,6 +226,19 @@ final class PeerDoor: PeerService {
             .sorted { $0.0 < $1.0 }.map(\.1)
     }
 
+    /// The lag and the shortest round trip of each connected member.
+    var lines: Lines {
+        var lines: Lines = Lines()
+        for node in links.keys {
+            lines.measured(
+                node,
+                lagNanos: server?.lagNanos(of: node) ?? 0,
+                roundTripNanos: server?.shortestRoundTripNanos(to: node)
+            )
+        }
+        return lines
+    }
+
     /// Reads what has come; first thing of a turn.
     func serveReady() {
         server?.serveReady()

@@ -83,7 +83,10 @@ final class HistoryRepairDriver {
         guard !machine.isIdle else { return }
         let now: RunningTime = node.now().running
         let tables = StoredHistory(store: node.store)
-        for effect in machine.work(tables, committed: node.core.held, now: now) { execute(effect) }
+        let (held, lines): (HeldSet, Lines) = (node.core.held, node.core.lines)
+        for effect in machine.work(tables, committed: held, lines: lines, now: now) {
+            execute(effect)
+        }
     }
 
     private func execute(_ effect: HistoryEffect) {

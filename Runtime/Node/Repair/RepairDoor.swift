@@ -110,7 +110,9 @@ final class RepairDoor: RepairControl {
             held: node.core.held,
             others: others.map { ($0.node, $0.isLinked) },
             usesCuts: node.catalog.has(.repairCuts),
-            ordersHash: isCurrent ? node.purges.progress.comparisonHash : nil
+            ordersHash: isCurrent ? node.purges.progress.comparisonHash : nil,
+            lines: node.core.lines,
+            peersOnSlowLines: node.core.peersOnSlowLines
         )
     }
 

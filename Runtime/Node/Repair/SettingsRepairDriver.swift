@@ -100,6 +100,7 @@ final class SettingsRepairDriver {
             let steps: [SettingsRepair.Step] = machine.work(
                 node.signatories,
                 writes: (node.core.held, node.core.shownOrArriving),
+                lines: node.core.lines,
                 now: node.now().running
             ) { $0.isWhollySigned }
             for step in steps { execute(step) }

@@ -187,6 +187,7 @@ extension PeerLink {
         }
         phase = .linked
         linkedAt = server.now
+        answeredPingAt = server.now
         nextPing = server.now
         seals.datagramAddress = packetAddress(of: peer)
         server.begun(self, peer)
@@ -227,6 +228,8 @@ extension PeerLink {
         let now = Clock.bootNanoseconds()
         guard stamp <= now else { return }
         let sample = now - stamp
+        // A clock step makes a sample too long, so this time never moves back.
+        answeredPingAt = max(answeredPingAt, server.now - min(server.now, sample / 1_000_000))
         roundTripNanos = roundTripNanos.map { $0 - $0 / 8 + sample / 8 } ?? sample
         shortestRoundTripNanos = min(shortestRoundTripNanos ?? .max, sample)
         guard let challenge, challenge.stamp == stamp, let peer else { return }

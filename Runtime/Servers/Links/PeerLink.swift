@@ -42,6 +42,8 @@ final class PeerLink {
     var output: [UInt8] = []
     var roundTripNanos: UInt64?
     var shortestRoundTripNanos: UInt64?
+    /// Milliseconds at which the newest answered ping was sent; at first, when it was linked.
+    var answeredPingAt: UInt64 = .max
     /// Milliseconds at which it was linked; nil before.
     var linkedAt: UInt64?
     /// Another life of the peer asks for this link's place; the ping that decides.
@@ -100,6 +102,9 @@ final class PeerLink {
     }
 
     var isLinked: Bool { phase == .linked && fate == nil }
+
+    /// The time from sending the newest answered ping to receiving the latest byte.
+    var lagMilliseconds: UInt64 { heard - min(heard, answeredPingAt) }
 
     /// Bytes that wait for the peer.
     var queuedBytes: Int { output.count + stream.queuedBytes }

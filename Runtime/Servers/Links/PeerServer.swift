@@ -149,6 +149,11 @@ public final class PeerServer {
         pairs.link(with: node).flatMap { byID[$0]?.shortestRoundTripNanos }
     }
 
+    /// The time from sending the newest ping that a node has answered to its latest byte.
+    public func lagNanos(of node: NodeID) -> UInt64? {
+        pairs.link(with: node).flatMap { byID[$0] }.map { $0.lagMilliseconds * 1_000_000 }
+    }
+
     /// Whether the first dial of an address is still in its name lookup or its handshake.
     public func isConnecting(host: String, port: Int) -> Bool {
         let address: [UInt8] = PeerTarget.address(host, port)

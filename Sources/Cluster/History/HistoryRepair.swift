@@ -69,11 +69,13 @@ public struct HistoryRepair: Sendable {
     public mutating func work(
         _ tables: any HistoryTables,
         committed: HeldSet,
+        lines: Lines = Lines(),
         now: RunningTime
     ) -> [HistoryEffect] {
         var step = HistoryStep(
             tables: tables,
             committed: committed,
+            lines: lines,
             now: now,
             lastTicket: lastTicket
         )

@@ -96,7 +96,8 @@ struct HistoryRun: Sendable {
             let held: HeldSet = isSmall ? step.committed : HeldSet()
             ask(.open(fromMillis: fromMillis.own, held: held), &step)
         case .asking, .merging:
-            if step.now >= since + Limits.repairSilenceNanos { fail(.silent) }
+            let nanos: UInt64 = Limits.repairSilenceNanos + step.lines.lagNanos(of: peer)
+            if step.now >= since + nanos { fail(.silent) }
         case .answered(let request, let answer):
             phase = .working
             try take(answer, to: request, &step)

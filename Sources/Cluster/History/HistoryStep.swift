@@ -82,6 +82,7 @@ struct HistoryStep {
     let tables: any HistoryTables
     /// The writes that the log has committed.
     let committed: HeldSet
+    let lines: Lines
     let now: RunningTime
     var lastTicket: UInt64
     var effects: [HistoryEffect] = []

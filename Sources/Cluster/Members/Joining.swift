@@ -115,15 +115,17 @@ public struct Joining: Sendable {
     /// - Parameters:
     ///   - held: committed here.
     ///   - others: every node that is not gone, and whether it is linked.
+    ///   - isCatchingUpSlowly: whether a slow line is still delivering writes.
     public mutating func ticked(
         held: HeldSet,
         others: [(node: NodeID, isLinked: Bool)],
+        isCatchingUpSlowly: Bool = false,
         now: RunningTime
     ) -> Step {
         guard !isOver, !told.isEmpty else { return .rest }
         measure(now)
         let left = target.subtracting(held)
-        if left.count != leftCount {
+        if left.count != leftCount || isCatchingUpSlowly {
             leftCount = left.count
             movedAt = now
         }

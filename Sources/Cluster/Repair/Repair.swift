@@ -10,7 +10,8 @@
 // RepairJudge.swift tells lost records from writes in flight (DESIGN 7).
 //
 // Two nodes compare only while they have the same purge orders and have finished deleting.
-// Otherwise each purged record would count as lost, and be copied back.
+// Otherwise each purged record would count as lost, and be copied back. A comparison also waits
+// while this node catches up over the same slow line (SlowDonors.swift).
 //
 // Both sides freeze a copy first, because live cells do not decode. Everything is bounded: guests,
 // windows, bulk messages a tick, differences a conversation, rounds a run, and how long anybody is
@@ -78,7 +79,7 @@ public struct Repair: Sendable {
         now: RunningTime,
         into effects: inout [RepairEffect]
     ) {
-        if !bugs.has(.comparisonOutlivesOrder) { endAcrossPurges(context, now, &effects) }
+        if !bugs.has(.comparisonOutlivesOrder) { endOutdated(context, now, &effects) }
         switch event {
         case .asked(let peer, let isDry, let rounds): begin(peer, isDry, rounds, now: now)
         case .frozen(let sketch, let marksCount):
@@ -103,7 +104,8 @@ public struct Repair: Sendable {
             }
         case .received(let id, .unconfirmed(let consents)): drop(consents, of: id, &effects)
         case .received(let id, .open(let state)):
-            opened(id, state, ordersHash: context.ordersHash, now: now, &effects)
+            let hash: UInt64? = context.comparisonHash(with: id.peer)
+            opened(id, state, ordersHash: hash, now: now, &effects)
         case .received(let id, let message): received(id, message, now: now, &effects)
         case .found(let id, let found, let gaps):
             with(id) { $0.found(found, gaps, now: now, &effects) }
@@ -126,7 +128,7 @@ public struct Repair: Sendable {
         case .joining(let isJoining): self.isJoining = isJoining
         case .ticked:
             budget = Limits.repairMessagesPerTickCount
-            giveUpSilent(now)
+            giveUpSilent(context.lines, now)
         }
         for at in sessions.indices {
             sessions[at].judgeOn(context, cuts: &cuts, now: now, &effects)
@@ -190,8 +192,8 @@ public struct Repair: Sendable {
             now: now,
             bugs: bugs
         )
-        session.ordersHash = context.ordersHash
-        if context.ordersHash == nil { session.postpone(&effects) }
+        session.ordersHash = context.comparisonHash(with: peer)
+        if session.ordersHash == nil { session.postpone(&effects) }
         sessions.append(session)
         run?.id = id
         run?.roundsCount += 1
@@ -317,22 +319,24 @@ public struct Repair: Sendable {
 
     // MARK: ends
 
-    /// Ends the conversations that began before a purge order, before they take another event.
-    private mutating func endAcrossPurges(
+    /// Ends the conversations that began before a purge order or a slow pull, before they take
+    /// another event.
+    private mutating func endOutdated(
         _ context: RepairContext,
         _ now: RunningTime,
         _ effects: inout [RepairEffect]
     ) {
-        for at in sessions.indices
-        where sessions[at].phase != .ended && sessions[at].ordersHash != context.ordersHash {
-            sessions[at].postpone(&effects)
+        for at in sessions.indices where sessions[at].phase != .ended {
+            let hash: UInt64? = context.comparisonHash(with: sessions[at].id.peer)
+            if sessions[at].ordersHash != hash { sessions[at].postpone(&effects) }
         }
         settleEnded(now, &effects)
     }
 
-    private mutating func giveUpSilent(_ now: RunningTime) {
-        for at in sessions.indices
-        where now >= sessions[at].heardAt + Limits.repairSilenceNanos {
+    private mutating func giveUpSilent(_ lines: Lines, _ now: RunningTime) {
+        for at in sessions.indices {
+            let nanos: UInt64 = Limits.repairSilenceNanos + lines.lagNanos(of: sessions[at].id.peer)
+            guard now >= sessions[at].heardAt + nanos else { continue }
             sessions[at].failure = .silent
             sessions[at].phase = .ended
         }

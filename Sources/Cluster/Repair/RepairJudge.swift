@@ -25,6 +25,10 @@ public struct RepairContext: Sendable {
     public let usesCuts: Bool
     /// `PurgeProgress.comparisonHash`: 0 without purges, and nil while one is unfinished.
     public let ordersHash: UInt64?
+    /// `Core.lines`.
+    public let lines: Lines
+    /// `Core.peersOnSlowLines`.
+    public let peersOnSlowLines: [NodeID]
 
     /// Puts a context together.
     public init(
@@ -32,13 +36,27 @@ public struct RepairContext: Sendable {
         held: HeldSet,
         others: [(node: NodeID, isLinked: Bool)],
         usesCuts: Bool,
-        ordersHash: UInt64? = 0
+        ordersHash: UInt64? = 0,
+        lines: Lines = Lines(),
+        peersOnSlowLines: [NodeID] = []
     ) {
+        self.lines = lines
+        self.peersOnSlowLines = peersOnSlowLines
         self.ordersHash = ordersHash
         self.own = own
         self.held = held
         self.others = others
         self.usesCuts = usesCuts
+    }
+
+    /// `ordersHash`, or nil while comparisons with this peer must wait.
+    func comparisonHash(with peer: NodeID) -> UInt64? {
+        peersOnSlowLines.contains(peer) ? nil : ordersHash
+    }
+
+    /// The nanoseconds by which the lines to these nodes extend a wait for a cut.
+    fileprivate func lagNanos(of nodes: [NodeID]) -> UInt64 {
+        min(nodes.map(lines.lagNanos(of:)).max() ?? 0, Limits.repairCutLagNanos)
     }
 }
 
@@ -94,6 +112,7 @@ struct RepairJudge: Sendable {
     private var nonce: UInt64 = 0
     private var unanswered: [NodeID] = []
     private var cut: [(node: NodeID, held: HeldSet)] = []
+    private var askedAt: RunningTime = .distantPast
     private var deadline: Deadline = Deadline(after: 0, from: .distantPast)
     /// Writes of the cut that were still missing when they last became fewer, and when that was.
     private var progress: (count: UInt64, at: RunningTime) = (.max, .distantPast)
@@ -135,7 +154,8 @@ struct RepairJudge: Sendable {
             cuts.nonce += 1
             ask(id, context, nonce: cuts.nonce, now: now, &effects)
         }
-        if phase == .asking, unanswered.isEmpty || deadline.hasPassed(at: now) {
+        let cutNanos: UInt64 = Limits.repairCutNanos + context.lagNanos(of: unanswered)
+        if phase == .asking, unanswered.isEmpty || now >= askedAt + cutNanos {
             missing.formUnion(unanswered)
             phase = .catchingUp
             deadline = Deadline(after: Limits.repairCatchUpNanos, from: now)
@@ -146,7 +166,8 @@ struct RepairJudge: Sendable {
             cut.removeAll { $0.held.isEmpty || bugs.has(.cutNotAwaited) }
             let count = cut.reduce(UInt64(0)) { $0 &+ $1.held.count }
             if count < progress.count { progress = (count, now) }
-            let isLate = deadline.hasPassed(at: now) || now >= progress.at + Limits.repairStallNanos
+            let stallNanos: UInt64 = Limits.repairStallNanos + context.lagNanos(of: cut.map(\.node))
+            let isLate = deadline.hasPassed(at: now) || now >= progress.at + stallNanos
             if !cut.allSatisfy({ cuts.overdue.isSuperset(of: $0.held) }) {
                 guard isLate else { return }
                 cuts.overdue = cut.reduce(into: HeldSet()) { $0.formUnion($1.held) }
@@ -169,7 +190,7 @@ struct RepairJudge: Sendable {
         phase = .asking
         if bugs.has(.cutBeforeRows), self.nonce > 0 { return }
         self.nonce = nonce
-        deadline = Deadline(after: Limits.repairCutNanos, from: now)
+        askedAt = now
         let asked = context.others.filter { !bugs.has(.cutOfTwo) || $0.node == id.peer }
         missing.formUnion(asked.filter { !$0.isLinked }.map(\.node))
         unanswered = asked.map(\.node).filter { !missing.contains($0) }

@@ -91,6 +91,7 @@ public struct SettingsRepair: Sendable {
     public mutating func work(
         _ signatories: Signatories,
         writes: (committed: HeldSet, shown: HeldSet),
+        lines: Lines = Lines(),
         now: RunningTime,
         isSigned: (Register) -> Bool
     ) -> [Step] {
@@ -104,7 +105,7 @@ public struct SettingsRepair: Sendable {
         table.isWhole = !isDamaged
         var steps: [Step] = []
         var isCovered: Bool = false
-        for effect in machine.work(table, committed: writes.committed, now: now) {
+        for effect in machine.work(table, committed: writes.committed, lines: lines, now: now) {
             switch effect {
             case .send(let node, let number, let message):
                 steps.append(.send(to: node, .history(number | SettingsRepair.numberFlag, message)))

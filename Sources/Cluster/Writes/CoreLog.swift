@@ -161,6 +161,7 @@ extension Core {
             effects.append(.send(to: node, .heldHash(gate.held.fingerprint())))
         }
         tickRelays(now: now, into: &effects)
+        pulling.tick(lines: lines, arrived: arrived, now: now.running)
         goOnPulling(now: now, into: &effects)
     }
 

@@ -93,8 +93,7 @@ extension Core {
             case .graft(let node, let set):
                 effects.append(.send(to: node, .relay(.graft)))
                 // One pull at a time: what waits is asked for again, of the next announcer.
-                guard pulling.mayAsk(node, now: now.running) else { continue }
-                pull(set, from: node, now: now, into: &effects)
+                offered(set, by: node, now: now, into: &effects)
             }
         }
     }

@@ -1,61 +1,102 @@
-// Pulling: one at a time, page by page, and counted only when all of it is there.
+// Pulling: which donors are asked for the writes that this node lacks, and when.
 //
-//     idle ──► asked ──page──► storing ──committed──► asked (next page)
-//               │                  └──── last page, committed ──► closing ──committed──► idle, or
-//               │                                     asked again, while the same donor has more
-//               └─ no page in time: idle, and this donor is passed over for a while
+// A node runs one pull at a time (Pull.swift). A page is asked for when the bytes that came before
+// it are paid for: a node that takes in a million marks leaves the line, and its donor's time, to
+// those who opt out meanwhile. If a page is not there in time (Lines.swift), the donor is passed
+// over for a while. A refused record ends every pull; what they brought stays, and counts for
+// nothing.
 //
-// A page is asked for when the bytes that came before it are paid for: a node that takes in a
-// million marks leaves the line, and its donor's time, to those who opt out meanwhile.
+// A pull whose page the line delays is *slow*. It ends after that page, so that its writes count at
+// once, and it does not keep other donors waiting:
 //
-// The held set rises by a `holds` record that is handed to the log only when every entry of every
-// page is committed: raised any sooner, a crash or a full disk would leave writes "held" that are
-// nowhere. A refused record ends the pull; what it brought stays, and counts for nothing.
+//     a nearer peer is asked for anything, because a lease may depend on it
+//     any other peer is asked for the writes of other origins, so the line carries nothing twice
+//     a peer that offers the delayed writes overtakes the donor (SlowDonors.swift)
 
 import Suppression
 
-/// The pull in hand.
+/// The pulls of one node.
 struct Pulling: Sendable {
-    private enum Phase: Equatable {
-        case idle
-        /// The next page will be asked for when there is room and the last ones are paid for.
-        case due
-        case asked(Deadline)
-        case storing(through: UInt64, isLast: Bool)
-        case closing(through: UInt64)
-    }
-
-    /// What the pull does next.
+    /// What a pull does next.
     enum Step: Equatable {
         /// Wait.
         case rest
         /// Ask the donor for the page behind the last one.
         case ask(NodeID, number: UInt64, HeldSet, after: Dot?)
         /// All pages are committed: write down that these writes are held.
-        case close(HeldSet)
+        case close(NodeID, HeldSet)
+        /// The pull is over, and its donor has these further writes.
+        case more(NodeID, HeldSet)
     }
 
-    private var phase = Phase.idle
-    private(set) var donor = NodeID(raw: 0)
+    /// At most one for each donor.
+    private var pulls: [Pull] = []
+    private(set) var slowDonors: SlowDonors = SlowDonors()
     private var number: UInt64 = 0
-    private(set) var wanted = HeldSet()
-    /// What the donor has beyond this pull.
-    private var rest = HeldSet()
-    private var after: Dot?
+    /// Writes that a pull asks for at most; lowered when a connection does not last for one page.
+    private var writesLimit: UInt64 = Limits.pullDotsCount
     private var avoided = NodeID(raw: 0)
     private var avoidedUntil: RunningTime = .distantPast
     private var pace = Pace()
+    private let bugs: SeededBugs
+
+    init(bugs: SeededBugs) { self.bugs = bugs }
 
     /// Whether nothing is being pulled.
-    var isIdle: Bool { phase == .idle }
+    var isIdle: Bool { pulls.isEmpty }
 
-    /// Whether the next page waits for room or for the rate limit.
-    var isDue: Bool { phase == .due }
+    /// Whether a page waits for room or for the rate limit.
+    var isDue: Bool { pulls.contains { $0.phase == .due } }
 
-    /// Whether a donor may be asked.
-    func mayAsk(_ peer: NodeID, now: RunningTime) -> Bool {
-        isIdle && (peer != avoided || now >= avoidedUntil)
+    var donors: [NodeID] { pulls.map(\.donor) }
+
+    /// The writes that the running pulls may make held.
+    var wanted: HeldSet { pulls.reduce(into: HeldSet()) { $0.formUnion($1.wanted) } }
+
+    private func index(of donor: NodeID) -> Int? { pulls.firstIndex { $0.donor == donor } }
+
+    // MARK: choosing donors
+
+    /// Takes a peer's offer of writes that have not arrived, and returns those to pull from it now.
+    mutating func choose(
+        from offer: HeldSet,
+        of peer: NodeID,
+        arrived: HeldSet,
+        lines: Lines,
+        now: RunningTime
+    ) -> HeldSet {
+        guard pulls.allSatisfy({ $0.isSlow && $0.donor != peer }),
+            peer != avoided || now >= avoidedUntil
+        else { return HeldSet() }
+        let usable: HeldSet = slowDonors.paused(at: peer).map(offer.withoutOrigins(of:)) ?? offer
+        var chosen: HeldSet = usable
+        for at in pulls.indices {
+            if case .asked = pulls[at].phase,
+                let next: Dot = pulls[at].wanted.subtracting(arrived).first(after: pulls[at].after),
+                usable.contains(next)
+            {
+                pulls[at].isOvertaken = true
+            }
+            if !lines.isNearer(peer, than: pulls[at].donor) {
+                chosen = chosen.withoutOrigins(of: pulls[at].expected)
+            }
+        }
+        return pulls.count < Limits.pullsCount ? chosen : HeldSet()
     }
+
+    /// Finds the pulls that are slow.
+    mutating func tick(lines: Lines, arrived: HeldSet, now: RunningTime) {
+        for at in pulls.indices {
+            guard case .asked(let askedAt) = pulls[at].phase else { continue }
+            let nanos: UInt64 = min(now.nanos(since: askedAt), lines.lagNanos(of: pulls[at].donor))
+            guard nanos >= Limits.slowPageNanos, !bugs.has(.slowPageDiscarded) else { continue }
+            pulls[at].slowNanos = max(nanos, pulls[at].slowNanos ?? 0)
+            slowDonors.waiting(pulls[at], now: now)
+        }
+        slowDonors.tick(arrived: arrived, now: now)
+    }
+
+    // MARK: running a pull
 
     /// Begins, and says what to ask.
     ///
@@ -71,113 +112,124 @@ struct Pulling: Sendable {
         bytesPerSecond: UInt64 = .max,
         now: RunningTime
     ) -> Step {
-        precondition(isIdle, "one pull at a time")
-        self.donor = donor
-        wanted = missing.prefix(intervals: Limits.pullIntervalsCount, writes: writes)
-        rest = missing.subtracting(wanted)
+        precondition(index(of: donor) == nil, "one pull for each donor")
         number += 1
-        after = nil
-        phase = .due
-        return hasRoom ? ask(bytesPerSecond, now: now) : .rest
+        let count: UInt64 = min(writes, writesLimit)
+        pulls.append(Pull(missing, from: donor, number: number, writesCount: count))
+        return hasRoom ? ask(pulls.count - 1, bytesPerSecond, now: now) : .rest
     }
 
-    private mutating func ask(_ bytesPerSecond: UInt64, now: RunningTime) -> Step {
+    private mutating func ask(_ at: Int, _ bytesPerSecond: UInt64, now: RunningTime) -> Step {
         guard pace.isPaid(bytesPerSecond, now: now) else { return .rest }
-        phase = .asked(Deadline(after: Limits.pageDeadlineNanos, from: now))
-        return .ask(donor, number: number, wanted, after: after)
+        pulls[at].phase = .asked(at: now)
+        let pull: Pull = pulls[at]
+        return .ask(pull.donor, number: pull.number, pull.wanted, after: pull.after)
     }
 
     /// A page came. Returns its entries when they belong to the page that was asked for.
     mutating func take(_ page: Page, from peer: NodeID) -> [PageEntry]? {
-        guard case .asked = phase, peer == donor, page.number == number else { return nil }
-        guard page.isLast || isBeyond(page.reached) else { return nil }
-        let known = wanted
-        guard page.entries.allSatisfy({ $0.dots.allSatisfy(known.contains) }) else { return nil }
-        wanted = wanted.intersection(page.held)
-        after = page.reached ?? after
+        guard let at: Int = index(of: peer), pulls[at].take(page) else { return nil }
         pace.spend(page.approximateBytes)
         return page.entries
     }
 
-    private func isBeyond(_ reached: Dot?) -> Bool {
-        guard let reached else { return false }
-        return after.map { $0 < reached } ?? true
+    /// The entries of a donor's page are on their way to the log.
+    mutating func stored(from donor: NodeID, through sequence: UInt64, isLast: Bool) {
+        guard let at: Int = index(of: donor) else { return }
+        pulls[at].phase = .storing(through: sequence, isLast: isLast)
+        if pulls[at].isSlow { _ = pulls[at].endAtPosition(bugs: bugs) }
     }
 
-    /// The entries of the page are on their way to the log.
-    mutating func stored(through sequence: UInt64, isLast: Bool) {
-        phase = .storing(through: sequence, isLast: isLast)
+    /// The record that closes the pull from a donor is on its way to the log.
+    mutating func closed(from donor: NodeID, at sequence: UInt64) {
+        if let at: Int = index(of: donor) { pulls[at].phase = .closing(through: sequence) }
     }
 
-    /// The record that closes the pull is on its way to the log.
-    mutating func closed(at sequence: UInt64) { phase = .closing(through: sequence) }
-
-    /// Goes on if what was handed to the log is committed.
+    /// Goes on with the pull from a donor if what was handed to the log is committed.
     ///
     /// - Parameters:
     ///   - settled: local sequence up to which the log is on disk, or was refused; a refusal ends
     ///     the pull, so what a pull of now handed to the log is on disk.
     ///   - hasRoom: whether the state keeps up with the log.
     mutating func advance(
+        from donor: NodeID,
         settled: UInt64,
         hasRoom: Bool,
+        lines: Lines,
         bytesPerSecond: UInt64 = .max,
         now: RunningTime
     ) -> Step {
-        switch phase {
-        case .idle: return .rest
-        case .due: return hasRoom ? ask(bytesPerSecond, now: now) : .rest
-        case .asked(let deadline):
-            if deadline.hasPassed(at: now) {
+        guard let at: Int = index(of: donor) else { return .rest }
+        switch pulls[at].phase {
+        case .due: return hasRoom ? ask(at, bytesPerSecond, now: now) : .rest
+        case .asked(let askedAt):
+            let nanos: UInt64 =
+                pulls[at].isSlow ? Limits.slowPageDeadlineNanos : Limits.pageDeadlineNanos
+            let lagNanos: UInt64 = bugs.has(.slowPageDiscarded) ? 0 : lines.lagNanos(of: donor)
+            if now >= askedAt + (nanos + lagNanos) {
                 avoided = donor
                 avoidedUntil = now + Limits.pageDeadlineNanos
-                abandon()
+                interrupt(at)
             }
             return .rest
         case .storing(let through, let isLast):
             guard settled >= through else { return .rest }
             if isLast {
-                if wanted.isEmpty {
+                if pulls[at].wanted.isEmpty {
                     // The donor could give nothing: somebody else may.
                     avoided = donor
                     avoidedUntil = now + Limits.exchangeNanos
-                    abandon()
+                    pulls.remove(at: at)
                     return .rest
                 }
-                return .close(wanted)
+                return .close(donor, pulls[at].wanted)
             }
-            phase = .due
-            return hasRoom ? ask(bytesPerSecond, now: now) : .rest
+            pulls[at].phase = .due
+            return hasRoom ? ask(at, bytesPerSecond, now: now) : .rest
         case .closing(let through):
-            guard settled >= through else { return .rest }
-            let more = rest
-            abandon()
-            rest = more
-            return .rest
+            return settled >= through ? finish(pulls.remove(at: at), now: now) : .rest
         }
     }
 
-    /// After a pull that brought all it asked for: what the same donor has beyond it.
-    mutating func takeRest() -> HeldSet {
-        guard isIdle, !rest.isEmpty else { return HeldSet() }
-        let more = rest
-        rest = HeldSet()
-        return more
+    // MARK: ending a pull
+
+    private mutating func finish(_ pull: Pull, now: RunningTime) -> Step {
+        writesLimit = min(2 * writesLimit, Limits.pullDotsCount)
+        if pull.isSlow { slowDonors.finished(pull, now: now) }
+        return pull.isOvertaken ? .rest : .more(pull.donor, pull.rest)
     }
 
-    /// Ends the pull; what it brought stays and counts for nothing.
-    mutating func abandon() {
-        phase = .idle
-        wanted = HeldSet()
-        rest = HeldSet()
-        after = nil
+    /// Ends a pull whose next page will not come. The pages that came are kept.
+    private mutating func interrupt(_ at: Int) {
+        switch pulls[at].phase {
+        case .storing(_, isLast: true), .closing: return
+        case .asked where pulls[at].isSlow: writesLimit = max(1, pulls[at].wanted.count / 4)
+        case .due, .asked, .storing: break
+        }
+        slowDonors.resumeAll()
+        pulls[at].isOvertaken = false
+        if !bugs.has(.slowPageDiscarded), pulls[at].endAtPosition(bugs: bugs) {
+            pulls[at].rest = HeldSet()
+        } else {
+            pulls.remove(at: at)
+        }
     }
+
+    /// Ends all pulls; what they brought stays and counts for nothing.
+    mutating func abandon() { pulls = [] }
 
     /// A link went down.
     mutating func unlinked(_ peer: NodeID) {
-        if phase == .due, peer == donor { abandon() }
-        if case .asked = phase, peer == donor { abandon() }
-        if case .storing(_, isLast: false) = phase, peer == donor { abandon() }
+        if let at: Int = index(of: peer) { interrupt(at) }
+    }
+}
+
+extension HeldSet {
+    /// Leaves out every origin that another set names.
+    ///
+    /// Pulls thereby bring the earlier writes of an origin first, on which history relies.
+    fileprivate func withoutOrigins(of other: HeldSet) -> HeldSet {
+        other.entries.reduce(self) { $0.subtracting($0.only($1.origin)) }
     }
 }
 

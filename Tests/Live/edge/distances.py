@@ -57,6 +57,10 @@ class Distances(Namespaces):
 
     def set_round_trip(self, index, millis):
         """Adds this round-trip time between one host and all others. Call it once for a host."""
+        self.attach(index, Line, millis / 2_000)
+
+    def attach(self, index, kind, *arguments):
+        """Puts a line of this class between one host and all others, and returns it."""
         hub, ends = f"{self.base}-hub", []
         with dial.inside(FOLDER / hub):
             for name in (f"near{index}", f"away{index}"):
@@ -68,8 +72,9 @@ class Distances(Namespaces):
             f"link set p{index + 1} master far{index}\n"
             f"link set away{index} master far{index} up\n"
             f"link set near{index} master br0 up\n"))
-        self.lines.append(Line(ends, millis / 2_000))
+        self.lines.append(kind(ends, *arguments))
         self.lines[-1].start()
+        return self.lines[-1]
 
     def close(self):
         while self.lines:
