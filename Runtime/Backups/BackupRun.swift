@@ -204,12 +204,9 @@ package final class BackupRun: Sendable {
 
     /// Throws if the test restore would use the disk space that new opt-outs need.
     private func leaveRoom(for addition: Addition?) throws {
-        let files = FileManager.default
-        let state = try files.attributesOfItem(atPath: order.directory + "/state.mdb")
-        let disk = try files.attributesOfFileSystem(forPath: order.directory)
-        guard let needed = (state[.size] as? NSNumber)?.uint64Value,
-            let free = (disk[.systemFreeSize] as? NSNumber)?.uint64Value
-        else { return }
+        let disk = try FileManager.default.attributesOfFileSystem(forPath: order.directory)
+        guard let free = (disk[.systemFreeSize] as? NSNumber)?.uint64Value else { return }
+        let needed: UInt64 = UInt64(clamping: order.store.stateBytes)
         let part = addition.map { UInt64($0.marksCount) * Limits.incrementMarkBytes } ?? .max
         guard free > min(needed, part) + Limits.backupReserveBytes else { throw StorageError.full }
     }

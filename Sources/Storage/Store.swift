@@ -375,6 +375,9 @@ public final class Store: Sendable {
     /// Keeps a note of this life for the next one; nothing answers, and nothing waits for it.
     public func keep(_ note: LifeNote) { handover.ask(.note(note)) }
 
+    /// The size of `state.mdb` as the store has it open, even if the file was deleted; any thread.
+    public var stateBytes: Int { files?.state.environment.mapping.pages?.byteCount ?? 0 }
+
     /// How many commits `state.mdb` has had, and whether one is under way; any thread.
     public var stateCommits: (count: UInt64, isUnderWay: Bool) {
         guard let file: Mapping = files?.state.environment.mapping else { return (0, false) }

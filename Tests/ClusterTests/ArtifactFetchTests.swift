@@ -41,6 +41,33 @@ extension RolloutStory {
         }
     }
 
+    /// The offsets of the pieces that node 3 is asking for.
+    fileprivate var offsets: [Int] {
+        mail.compactMap {
+            guard $0.from == 3, case .want(_, let offset) = $0.message else { return nil }
+            return Int(offset)
+        }
+    }
+
+    /// Hands node 3 a piece of artifact 7.
+    fileprivate mutating func piece(_ number: UInt32, by peer: UInt64, byte: UInt8 = 7) {
+        let offset: UInt32 = number * Limits.pieceBytes
+        let bytes = [UInt8](repeating: byte, count: Int(min(Limits.pieceBytes, 5_000_000 - offset)))
+        let digest = RolloutStory.digest(7)
+        step(
+            3,
+            .received(NodeID(raw: peer), .piece(digest, offset: offset, total: 5_000_000, bytes))
+        )
+    }
+
+    /// Lets time pass for node 3, and delivers nothing.
+    fileprivate mutating func wait(millis: UInt64) {
+        for _ in 0..<millis / 100 {
+            now += 100 * ms
+            step(3, .ticked)
+        }
+    }
+
     fileprivate mutating func announce(_ numbers: UInt8..., by peer: UInt64) {
         let notices = numbers.map { RolloutStory.notice($0, bytes: 5_000_000) }
         step(3, .received(NodeID(raw: peer), .have(notices)))
@@ -88,5 +115,63 @@ extension RolloutStory {
         story.announce(7, by: 2)
         let expected: [[Int]] = seconds < 15 ? [[2, 7]] : [[1, 7], [2, 7]]
         #expect(story.wants == expected)
+    }
+
+    @Test("a starting cache node waits until it knows its nearest source")
+    func undecided() {
+        var story = RolloutStory.linked(3)
+        story.sites[2].machine.sources.patienceNanos = 15_000 * ms
+        story.announce(7, by: 1)
+        story.announce(7, by: 2)
+        story.sites[2].machine.sources.nearest = [NodeID(raw: 2)]
+        story.wait(millis: 100)
+        #expect(story.wants == [[2, 7]])
+    }
+
+    @Test(
+        "a fetch continues at another peer, and starts again after a wrong digest",
+        arguments: [7, 8]
+    )
+    func resumes(firstByte: Int) {
+        var story = RolloutStory.linked(3)
+        story.announce(7, by: 1)
+        story.piece(0, by: 1, byte: UInt8(firstByte))
+        story.cut(1, 3)
+        story.wait(millis: 60_000)
+        #expect(story.sites[2].machine.slowFetch?.receivedBytes == 65_536)
+        story.mail = []
+        story.announce(7, by: 2)
+        #expect(story.wants == [[2, 7]] && story.offsets == [65_536])
+        for number in 1...76 { story.piece(UInt32(number), by: 2) }
+        story.mail = []
+        story.wait(millis: 6_000)
+        #expect((story.state(7, at: 3) == .ready) == (firstByte == 7))
+        #expect(story.offsets.first == (firstByte == 7 ? nil : 0))
+    }
+
+    @Test("a late piece is used, and later pieces are requested only once")
+    func slowPieces() {
+        var story = RolloutStory.linked(3)
+        story.announce(7, by: 1)
+        story.announce(7, by: 2)
+        story.wait(millis: 3_000)
+        #expect(story.wants == [[1, 7], [2, 7]], "a frozen peer is left after two seconds")
+        story.piece(0, by: 1)
+        story.piece(0, by: 2)
+        for number in 1...3 {
+            story.wait(millis: 3_000)
+            story.piece(UInt32(number), by: 2)
+        }
+        #expect(story.offsets == [0, 0, 1, 2, 3, 4].map { $0 * 65_536 })
+    }
+
+    @Test("a ban discards the bytes of a paused fetch")
+    func banned() {
+        var story = RolloutStory.linked(3)
+        story.announce(7, by: 1)
+        story.piece(0, by: 1)
+        story.cut(1, 3)
+        story.step(3, .banned([RolloutStory.digest(7)]))
+        #expect(story.sites[2].machine.pausedFetches.isEmpty)
     }
 }

@@ -47,6 +47,18 @@ private func count(_ histogram: Histogram) -> UInt64 {
 }
 
 @Suite struct PeerProgressTests {
+    @Test("a node does not advance if only newer writes arrive")
+    func notAdvancing() {
+        var progress = linked(two)
+        for newest in UInt64(11)...50 {
+            #expect(progress.isNotAdvancing == (newest > 42))
+            progress.heard(.held(generation: 1, held(1...newest)), from: two, held: HeldSet())
+            progress.checkAdvance(held: held(11...newest))
+        }
+        progress.checkAdvance(held: held(10...50))
+        #expect(!progress.isNotAdvancing)
+    }
+
     @Test("behind falls with receipts, held sets, confirmations and an equal hash")
     func behind() {
         var progress = linked(two)

@@ -49,3 +49,30 @@ class Wire:
         for end in (source, sink):
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
+
+
+class Resetting(Wire):
+    """A relay that closes each connection when it has carried so many bytes from the node."""
+
+    def __init__(self, node, listener, limit_bytes):
+        self.limit_bytes, self.resets_count = limit_bytes, 0
+        super().__init__(node, listener)
+
+    def is_due(self, part, carried_bytes):
+        """Whether to close the connection instead of carrying this part."""
+        return carried_bytes + len(part) > self.limit_bytes
+
+    def carry(self, source, sink, way):
+        """Cuts a response after its first byte, so that the client has seen it begin."""
+        carried_bytes = 0
+        with contextlib.suppress(OSError):
+            while part := source.recv(65536):
+                if way == "down" and self.is_due(part, carried_bytes):
+                    self.resets_count += 1
+                    sink.sendall(part[:1])
+                    break
+                carried_bytes += len(part)
+                sink.sendall(part)
+        for end in (source, sink):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)

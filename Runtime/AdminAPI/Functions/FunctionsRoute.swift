@@ -49,6 +49,9 @@ extension AdminService {
         let bans = catalog.bans.filter { isVisible($0.name) }
         let (deployers, labels) = (catalog.deployers, deploys.labels)
         let ownName = config.name
+        let transfers: [HealthFinding] = monitor.health.findings.filter {
+            $0.cause == "function_arriving"
+        }
         answer.json { json in
             json.beginObject()
             json.field("node", ownName)
@@ -86,6 +89,13 @@ extension AdminService {
                     }
                     json.endArray()
                 }
+                let version: Substring = hexText(notice.digest.bytes).prefix(12)
+                json.key("transfers")
+                json.beginArray()
+                for one in transfers where one.problem.contains(version) {
+                    json.string(one.problem)
+                }
+                json.endArray()
                 json.key("nodes")
                 json.beginArray()
                 let trial = catalog.activation(of: notice.name)?.activation.trial

@@ -282,11 +282,7 @@ final class CacheUpstream: PeerService {
         preferred = best
         step(.preferred(best))
         tellLoops(.cache(.preferred(best)))
-        // Most of a rule's grace period must remain for a fetch from the other upstream node.
-        node.deploys.prefer(
-            best.compactMap { linked[PeerLinkID($0)]?.node },
-            patienceNanos: node.config.stalenessBoundNanos / 4
-        )
+        node.deploys.prefer(best.compactMap { linked[PeerLinkID($0)]?.node })
     }
 
     /// Tells the loops, then those who wait for a yes.

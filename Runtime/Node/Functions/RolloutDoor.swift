@@ -110,6 +110,10 @@ final class RolloutDoor: FunctionDeployments {
             running: start.contents.running
         )
         machine.region = parts.config.region
+        // Most of a rule's grace period must remain for a fetch from another upstream node.
+        if parts.config.isCache {
+            machine.sources.patienceNanos = parts.config.stalenessBoundNanos / 4
+        }
         thread = FunctionThread(
             start.shelf,
             start.settings,
@@ -168,11 +172,8 @@ final class RolloutDoor: FunctionDeployments {
         }
     }
 
-    /// Lets a cache node fetch from these upstream nodes, and wait so long for them at most.
-    func prefer(_ upstream: [NodeID], patienceNanos: UInt64) {
-        machine.sources.nearest = upstream
-        machine.sources.patienceNanos = patienceNanos
-    }
+    /// Lets a cache node fetch from these upstream nodes.
+    func prefer(_ upstream: [NodeID]) { machine.sources.nearest = upstream }
 
     /// Once a turn: what else has changed, and what must be written down.
     ///

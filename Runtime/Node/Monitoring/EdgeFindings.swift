@@ -1,5 +1,5 @@
-// The findings about a node's overdue rules, and about a cache node's release, outbox and upstream
-// nodes.
+// The findings about a node's overdue rules and slow transfers, and about a cache node's release,
+// outbox and upstream nodes.
 
 import Cluster
 import EventLoop
@@ -16,6 +16,26 @@ extension NodeLoop {
         overdueRules.map(overdueFinding) + olderCaches
             + (holders.map { outboxFindings($0) + upstream($0) } ?? [])
             + (catalog.has(.edgeReports) ? unsentOutbox.map { [$0] } ?? [] : [])
+            + (catalog.has(.edgeReports) ? transfers : [])
+    }
+
+    /// The notes about writes that do not arrive, and about a function that arrives slowly.
+    private var transfers: [HealthFinding] {
+        let name: String = config.name
+        var found: [HealthFinding] = []
+        if progress.isNotAdvancing {
+            let problem: String = "\(name) is behind its peers, and has not advanced for 30 seconds"
+            let next: String = "check its line, its disk and its log; `quell status` shows its lag"
+            found.append(finding(.note, "not_advancing", problem, next: next))
+        }
+        if let (notice, receivedBytes) = deploys.machine.slowFetch {
+            let problem: String =
+                "\(name) has received \(receivedBytes / 1_000) of \(notice.bytes / 1_000) kB of "
+                + "version \(hexText(notice.digest.bytes).prefix(12)) of \(notice.name)"
+            let next: String = "wait, or check its line if this figure does not rise"
+            found.append(finding(.note, "function_arriving", problem, next: next))
+        }
+        return found
     }
 
     /// Once at startup: logs an outbox that is left from this directory's time as a cache node.

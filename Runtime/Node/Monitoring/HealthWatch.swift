@@ -66,6 +66,9 @@ final class HealthWatch {
                 unsafe access(node.config.dataDirectory + $0, F_OK) != 0
             }
         }
+        if ticks.isMultiple(of: Limits.advanceCheckTicks) {
+            node.progress.checkAdvance(held: node.core.held)
+        }
         ticks += 1
     }
 
@@ -222,7 +225,11 @@ final class HealthWatch {
         var disk = statvfs()
         let hasSizes: Bool = unsafe statvfs(directory + "/state.mdb", &disk) == 0
         if isDataMissing {
-            let next: String = "check the mount, then run `systemctl restart quell` on \(name)"
+            // The running process may have the last copy of a deleted file.
+            let rescue: String =
+                node.config.isCache ? "" : "keep it running, and run `quell backup` there first; "
+            let next: String =
+                rescue + "check the mount, then run `systemctl restart quell` on \(name)"
             add(.bad, "data_missing", "\(name) cannot find its data in \(directory)", next)
         } else if hasSizes, disk.f_bavail * 100 < disk.f_blocks * Limits.lowDiskPercent {
             let percent: UInt = disk.f_bavail * 100 / disk.f_blocks

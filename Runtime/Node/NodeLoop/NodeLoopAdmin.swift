@@ -114,10 +114,7 @@ extension NodeLoop: NodeMonitor {
 
     var heldWrites: HeldSet { core.held }
 
-    var stateBytes: Int {
-        var file: stat = stat()
-        return unsafe stat(config.dataDirectory + "/state.mdb", &file) == 0 ? file.st_size : 0
-    }
+    var stateBytes: Int { store.stateBytes }
 
     func currentTraffic() -> TrafficHistory {
         recorder.noteTraffic()

@@ -33,6 +33,11 @@ struct PeerProgress {
     private(set) var receiptsSent = 0
     private(set) var receiptsReceived = 0
 
+    /// The writes that this node lacked when it last advanced.
+    private var awaited: HeldSet = HeldSet()
+    private var pagesCount: UInt64 = 0
+    private var catchUp: StallDetector = StallDetector(limitTicks: Limits.notAdvancingChecksCount)
+
     /// Begins with nothing known.
     init(own: Origin) { self.own = own }
 
@@ -65,7 +70,8 @@ struct PeerProgress {
         case .confirm(let answer): known[node]?.formUnion(answer.delta)
         case .heldHash(let hash):
             if known[node] != held, hash == held.fingerprint() { known[node] = held }
-        case .changes, .ask, .pull, .page, .prepare, .promised, .accept, .accepted, .declined,
+        case .page: pagesCount &+= 1
+        case .changes, .ask, .pull, .prepare, .promised, .accept, .accepted, .declined,
             .doubted, .repair, .rollout, .relay, .clock, .history, .departure, .counts:
             break
         }
@@ -126,6 +132,17 @@ struct PeerProgress {
     /// How many of these writes a node is not known to hold.
     func lack(of node: NodeID, in all: HeldSet) -> UInt64 {
         all.subtracting(known[node] ?? HeldSet()).count
+    }
+
+    /// Whether this node has long lacked writes of a connected peer, and none of them arrives.
+    var isNotAdvancing: Bool { catchUp.isStalled }
+
+    /// Once a second. Newer writes are no progress, because they also reach a node that is stuck.
+    mutating func checkAdvance(held: HeldSet) {
+        let missing: HeldSet = union(held: held).subtracting(held)
+        let isWaiting: Bool = awaited.count > 0 && awaited.subtracting(missing).count == 0
+        if !isWaiting { awaited = missing }
+        catchUp.tick(progress: pagesCount, hasWork: isWaiting)
     }
 
     // MARK: how soon

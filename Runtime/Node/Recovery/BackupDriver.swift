@@ -39,6 +39,8 @@ final class BackupDriver: BackupControl {
     /// The piece that was taken last, or is there to be taken.
     private var piece: (number: Int, bytes: [UInt8])?
     private var nextNumber = 0
+    /// The last backup that a client has downloaded, and the number of its empty last piece.
+    private var finished: (id: [UInt8], number: Int)?
     /// Who asked for a piece last.
     private var admin: AdminKey?
     /// Who waits for the next piece.
@@ -384,6 +386,11 @@ final class BackupDriver: BackupControl {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws(Refused) -> Disposition {
+        if let finished, finished.id == backup, finished.number == number {
+            answer.start(.ok)
+            answer.send("application/octet-stream", "")
+            return .answered
+        }
         guard case .running(let run, let id) = phase, backup == Array(id.utf8) else {
             throw Refused(
                 .notFound,
@@ -425,6 +432,9 @@ final class BackupDriver: BackupControl {
         if let piece {
             answer.start(.ok)
             return answer.send("application/octet-stream", piece.bytes.span)
+        }
+        if case .running(_, let id) = phase, failure == nil {
+            finished = (Array(id.utf8), nextNumber)
         }
         phase = .idle
         if let failure { throw Refused(.unavailable, failure) }

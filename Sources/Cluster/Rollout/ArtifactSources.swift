@@ -26,7 +26,9 @@ public struct ArtifactSources: Sendable {
         now: RunningTime
     ) -> NodeID? {
         if let near: NodeID = nearest.first(where: holders.contains) { return near }
-        guard nearest.contains(where: lacking.contains) else { return holders.first }
+        // A starting cache node does not know yet whether a replica is near.
+        let isUndecided: Bool = nearest.isEmpty && notice.bytes > Limits.artifactBytes
+        guard isUndecided || nearest.contains(where: lacking.contains) else { return holders.first }
         let nanos: UInt64 =
             Limits.pieceDeadlineNanos + UInt64(notice.bytes) * Limits.nearbyFetchNanosPerByte
         let deadline: Deadline =

@@ -40,8 +40,16 @@ extension Limits {
     public static let pieceBytes: UInt32 = 65_536
     /// Bytes of the reason for which a version cannot serve.
     public static let failureWordsBytes = 300
-    /// Nanoseconds to wait for a piece before another peer is asked.
+    /// The least nanoseconds to wait for a piece before another peer is asked.
     public static let pieceDeadlineNanos: UInt64 = 2_000_000_000
+    /// A piece may take so many times as long as the one before it.
+    static let pieceWaitFactor: UInt64 = 3
+    /// The most nanoseconds to wait for a piece: 64 KiB at 26 kbit/s.
+    static let longestPieceWaitNanos: UInt64 = 20_000_000_000
+    /// Interrupted fetches whose bytes a node keeps in memory: at most 100 MB.
+    static let pausedFetchesCount: Int = 4
+    /// Nanoseconds for which it keeps them without a peer to ask.
+    static let pausedFetchNanos: UInt64 = 600_000_000_000
     /// Nanoseconds after which peers that sent nothing, or something else, are asked again.
     public static let forgiveNanos: UInt64 = 5_000_000_000
     /// Nanoseconds after which a node tries again to prepare what registers name: a compilation

@@ -29,19 +29,6 @@ public struct Rollout: Sendable {
         let seenNanos: UInt64
     }
 
-    /// An artifact on its way here; one at a time.
-    struct Fetch: Equatable, Sendable {
-        let notice: ArtifactNotice
-        let from: NodeID
-        var bytes: [UInt8] = []
-        var deadline: Deadline
-        /// None of the nearest peers had the artifact when the fetch began.
-        let isDistant: Bool
-
-        /// Whether so little has arrived that the node may give it up for a better fetch.
-        var isEarly: Bool { bytes.count < Int(notice.bytes) / 2 }
-    }
-
     let own: NodeID
     /// This node's region, which decides whether it runs a regional canary.
     public var region: String = ""
@@ -63,6 +50,10 @@ public struct Rollout: Sendable {
     /// Artifacts whose preparation began before the trusted keys or the activations last changed.
     var outdatedPreparations: Set<ArtifactDigest> = []
     var fetch: Fetch?
+    /// Fetches that were interrupted, the oldest first.
+    var pausedFetches: [Fetch] = []
+    /// How long a piece may take, judged by the last one.
+    var pieceWaitNanos: UInt64 = Limits.pieceDeadlineNanos
     /// Which peers to fetch from.
     public var sources: ArtifactSources = ArtifactSources()
     /// Came whole, and is on its way to the disk.
@@ -176,7 +167,7 @@ public struct Rollout: Sendable {
         case .unlinked(let node):
             peers[node] = nil
             reports.unlinked(node)
-            if fetch?.from == node { fetch = nil }
+            if fetch?.from == node { pauseFetch() }
         case .received(let node, let message):
             guard peers[node] != nil else { return }
             received(message, from: node, now: now, into: &effects)
@@ -236,15 +227,12 @@ public struct Rollout: Sendable {
             left[name] = nil
             lacking.remove(name)
         }
-        if let name = fetch?.notice.name, isErased(name) { fetch = nil }
+        discardFetches { Rollout.owner(of: $0.name).map { tenants.contains(String($0)) } ?? false }
     }
 
     private mutating func ticked(now: UInt64, into effects: inout [RolloutEffect]) {
         endPolls(now: now, into: &effects)
-        if fetch?.deadline.hasPassed(at: runningTime) == true {
-            if let fetch { spoilers[fetch.notice.digest, default: []].insert(fetch.from) }
-            fetch = nil
-        }
+        expireFetches()
         if now >= forgivenNanos + Limits.forgiveNanos {
             forgivenNanos = now
             spoilers = [:]

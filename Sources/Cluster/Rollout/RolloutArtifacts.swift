@@ -1,4 +1,4 @@
-// Which artifacts a node keeps, and how it comes by those that it lacks.
+// Which artifacts a node keeps.
 //
 // Kept are the newest few of each function and what its register names. So every node keeps the
 // same ones without asking anybody, and an old version that one node has forgotten is not fetched
@@ -10,6 +10,7 @@ extension Rollout {
     mutating func keep(_ notice: ArtifactNotice, into effects: inout [RolloutEffect]) {
         spoilers[notice.digest] = nil
         landing.remove(notice.digest)
+        pausedFetches.removeAll { $0.notice.digest == notice.digest }
         guard artifacts[notice.digest] == nil else { return renew(notice, into: &effects) }
         guard !banned.contains(notice.digest) else { return effects.append(.drop(notice.digest)) }
         var notice = notice
@@ -26,7 +27,7 @@ extension Rollout {
             artifacts[digest] = nil
             effects.append(.drop(digest))
         }
-        if let fetch, digests.contains(fetch.notice.digest) { self.fetch = nil }
+        discardFetches { digests.contains($0.digest) }
         for (name, wish) in wanted {
             wanted[name] = Wanted(
                 activation: wish.activation.without(banned),
@@ -120,7 +121,7 @@ extension Rollout {
 
     /// The artifacts that are worth their room, of those that this node has and those that it
     /// hears of.
-    private func worthy(_ known: [ArtifactNotice]) -> Set<ArtifactDigest> {
+    func worthy(_ known: [ArtifactNotice]) -> Set<ArtifactDigest> {
         // What an admin activated last bounds what keys may activate, long after it has served.
         var worthy = named.union(wanted.values.compactMap(\.activation.approved))
         // Newer ones that never served, refused or not, take no way back away.
@@ -202,108 +203,5 @@ extension Rollout {
             artifacts[notice.digest] = nil
             effects.append(.drop(notice.digest))
         }
-    }
-
-    private var pieceDeadline: Deadline {
-        Deadline(after: Limits.pieceDeadlineNanos, from: runningTime)
-    }
-
-    /// The order in which a node fetches artifacts.
-    private enum Urgency: Comparable { case sharedRule, active, named, other }
-
-    private func urgency(of notice: ArtifactNotice) -> Urgency {
-        guard let activation: Activation = wanted[notice.name]?.activation else { return .other }
-        if activation.digest == notice.digest {
-            return activation.isRule && Rollout.owner(of: notice.name) == nil
-                ? .sharedRule : .active
-        }
-        return [activation.previous, activation.trial?.digest].contains(notice.digest)
-            ? .named : .other
-    }
-
-    /// Gives up a fetch that would delay this active version.
-    ///
-    /// A starting node hears of artifacts before its settings say which ones are active.
-    mutating func yieldFetch(to active: ArtifactDigest?) {
-        guard let current: Fetch = fetch, current.isEarly, let active, artifacts[active] == nil,
-            let notice: ArtifactNotice = peers.values.compactMap({ $0[active] }).first
-        else { return }
-        if urgency(of: notice) < urgency(of: current.notice) { fetch = nil }
-    }
-
-    private func isNearby(_ notice: ArtifactNotice) -> Bool {
-        sources.nearest.contains { peers[$0]?[notice.digest] != nil }
-    }
-
-    /// Asks for the first artifact that is lacking and that some peer has.
-    mutating func fetchNext(into effects: inout [RolloutEffect]) {
-        if let fetch, fetch.isDistant, fetch.isEarly, !sources.nearest.contains(fetch.from),
-            isNearby(fetch.notice)
-        {
-            self.fetch = nil
-        }
-        guard fetch == nil else { return }
-        var known = Array(artifacts.values)
-        var holders: [ArtifactDigest: [NodeID]] = [:]
-        for (node, notices) in peers.sorted(by: { $0.key.raw < $1.key.raw }) {
-            for notice in notices.values where !banned.contains(notice.digest) {
-                if artifacts[notice.digest] == nil, holders[notice.digest] == nil {
-                    known.append(notice)
-                }
-                holders[notice.digest, default: []].append(node)
-            }
-        }
-        let worthy = worthy(known)
-        let lacking = known.filter {
-            artifacts[$0.digest] == nil && worthy.contains($0.digest)
-                && !landing.contains($0.digest)
-        }.sorted { (urgency(of: $0), $0.bytes, $0.digest) < (urgency(of: $1), $1.bytes, $1.digest) }
-        sources.keepWaits(for: lacking)
-        for notice in lacking {
-            let bad = spoilers[notice.digest] ?? []
-            let source: NodeID? = sources.choose(
-                for: notice,
-                among: (holders[notice.digest] ?? []).filter { !bad.contains($0) },
-                lacking: peers.filter { $0.value[notice.digest] == nil }.map(\.key),
-                now: runningTime
-            )
-            guard let from: NodeID = source else { continue }
-            let isDistant: Bool = !isNearby(notice)
-            fetch = Fetch(notice: notice, from: from, deadline: pieceDeadline, isDistant: isDistant)
-            return effects.append(.send(from, .want(notice.digest, offset: 0)))
-        }
-    }
-
-    mutating func took(
-        _ digest: ArtifactDigest,
-        _ offset: UInt32,
-        _ total: UInt32,
-        _ bytes: [UInt8],
-        from node: NodeID,
-        into effects: inout [RolloutEffect]
-    ) {
-        // Late, twice or from somebody else: the answer to no question of ours.
-        guard var current = fetch, current.notice.digest == digest, current.from == node,
-            total == current.notice.bytes, Int(offset) == current.bytes.count
-        else { return }
-        // With a second reference to the buffer, each piece would copy all pieces before it.
-        fetch = nil
-        current.bytes.reserveCapacity(Int(total))
-        current.bytes += bytes
-        current.deadline = pieceDeadline
-        guard current.bytes.count == Int(total) else {
-            fetch = current
-            let next = UInt32(current.bytes.count)
-            return effects.append(.send(node, .want(digest, offset: next)))
-        }
-        landing.insert(digest)
-        effects.append(
-            .keep(
-                digest,
-                publishedMillis: current.notice.publishedMillis,
-                current.bytes,
-                from: node
-            )
-        )
     }
 }

@@ -118,6 +118,8 @@ final class Mapping: Sendable {
 
     /// Begins a transaction; nil once LMDB has given this mapping up.
     func begin(writes: Bool) throws(StorageError) -> Begun? {
+        // Until its slot is cleared, a killed reader in another process keeps every page in use.
+        if writes { _ = unsafe mdb_reader_check(raw, nil) }
         var begun: OpaquePointer?
         let code = unsafe mdb_txn_begin(raw, nil, writes ? 0 : UInt32(MDB_RDONLY), &begun)
         if code == MDB_PANIC { return nil }

@@ -205,6 +205,21 @@ struct Backup: ParsableCommand {
         throw refusal ?? Failure(.configuration, "no node address is configured")
     }
 
+    /// Requests a piece again if its connection fails; the node keeps the backup for 60 seconds.
+    private func piece(
+        _ number: Int,
+        of backup: BegunBackup,
+        from client: QuellClient
+    ) throws(ClientError) -> [UInt8] {
+        var retries: Polling?
+        while true {
+            do { return try client.piece(number, of: backup) } catch {
+                retries = retries ?? Polling(for: .seconds(15), every: .milliseconds(500))
+                guard case .unreachable = error, retries?.next() != nil else { throw error }
+            }
+        }
+    }
+
     private func write(
         _ backup: BegunBackup,
         from client: QuellClient,
@@ -217,7 +232,7 @@ struct Backup: ParsableCommand {
         defer { if isWatched { FileHandle.standardError.write(Data("\r\u{1B}[K".utf8)) } }
         while true {
             let bytes: [UInt8]
-            do throws(ClientError) { bytes = try client.piece(number, of: backup) } catch {
+            do throws(ClientError) { bytes = try piece(number, of: backup, from: client) } catch {
                 let why = Failure(error)
                 throw Failure(
                     why.code,

@@ -131,7 +131,10 @@ struct Repair: ParsableCommand {
     }
 
     private func verdict(_ outcome: RepairOutcome, of node: String, joiners: [String]) -> String {
-        if outcome.isEqual, !outcome.isDamaged {
+        let isComplete: Bool = outcome.peers.allSatisfy {
+            $0.failure == nil && !(deep && $0.isDiskIntact == nil)
+        }
+        if outcome.isEqual, !outcome.isDamaged, isComplete {
             guard Terminal.isInteractive, !outcome.peers.isEmpty else { return "all equal" }
             return "\(node) has the same data as "
                 + outcome.peers.map(\.peer).joined(separator: ", ")
@@ -143,7 +146,6 @@ struct Repair: ParsableCommand {
         if !outcome.isDamaged, !differing.isEmpty, Set(differing).isSubset(of: joiners) {
             return differing.joined(separator: ", ") + " still joining; repeat this afterwards"
         }
-        let isComplete: Bool = outcome.peers.allSatisfy { $0.failure == nil }
         let next: String = dryRun && isComplete ? "quell repair" : "quell doctor"
         let words: String = isComplete ? "NOT EQUAL" : "Not all nodes could be compared"
         return Terminal.words("\(words). Next: run `\(next)`.", piped: "NOT EQUAL")

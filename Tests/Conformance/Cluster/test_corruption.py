@@ -4,6 +4,8 @@ import contextlib
 import json
 import shutil
 import socket
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
@@ -115,6 +117,28 @@ def test_a_corrupt_branch_key_loses_nothing(fresh, tmp_path):
     assert "allow" not in decisions(cluster.node, people)
     wait_mended(cluster, cluster.node)
     assert decisions(cluster.node, people) == {"deny"}
+
+
+def test_an_unverified_node_is_never_all_equal():
+    """A node responds like this if a reset has lost its request to verify, but not the rest."""
+    body = json.dumps({
+        "equal": True, "verdict": "unknown", "deep": {"marks_damaged": 0, "memory_equal": True},
+        "peers": [{"peer": "site", "differences": 0, "failure": "did not answer"}]}).encode()
+
+    class Admin(BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(body)
+
+    with HTTPServer(("127.0.0.1", 0), Admin) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        done = quell("repair", "--deep", env={
+            "QUELL_ADMIN_URL": f"http://127.0.0.1:{server.server_port}", "QUELL_ADMIN_KEY": "qa_a"})
+        server.shutdown()
+    assert done.returncode == 2, done
+    assert done.stdout.splitlines()[-2:] == ["site was not verified", "NOT EQUAL"], done
 
 
 def test_deep_verifies_every_node(fresh, tmp_path):

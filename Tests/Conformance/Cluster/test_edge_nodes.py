@@ -9,7 +9,8 @@ import pytest
 from api import Api
 from cluster import Cluster, address, call, eventually, quell
 from fn import runs
-from joining import joiner
+from joining import asked, joiner
+from relay import Resetting
 from scripts import deploy, needs_engine, project
 from site_line import SiteLine
 
@@ -43,17 +44,22 @@ def start(stack, cluster, name, zone, peers, flags=CACHE):
     return node
 
 
-@pytest.fixture(scope="module")
-def home(tmp_path_factory):
-    """One voter that runs a handler with a table of 1 MB."""
-    parent = tmp_path_factory.mktemp("edge-nodes")
+def with_table(parent):
+    """A handler with a table of 1 MB."""
     folder = project(
         parent, "known",
         'export default { fetch: () => new Response(`${new LookupTable("ids").has("id7")}`) };',
         "tables: [{name: ids, file: ids.txt, keys: text}]", "src/index.js")
     (folder / "ids.txt").write_text("".join(f"id{number}\n" for number in range(100_000)))
+    return folder
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    """One voter that runs that handler."""
+    parent = tmp_path_factory.mktemp("edge-nodes")
     with Cluster(parent / "dev", *FLAGS) as cluster:
-        cluster.digest = deploy(cluster, folder)["digest"]
+        cluster.digest = deploy(cluster, with_table(parent))["digest"]
         yield cluster
 
 
@@ -86,6 +92,43 @@ def test_artifacts_come_from_the_replica_of_the_site(home, stack):
     node = start(stack, home, "behind", "site", near.addresses + far.addresses)
     runs(node, "known", home.digest)
     assert near.carried("down")[0] > far.carried("down")[0]
+
+
+@needs_engine
+def test_a_starting_cache_node_takes_no_table_from_a_voter(home, stack):
+    """On a fast line, the voter could send it all before the node has chosen its upstream node."""
+    replica = start(stack, home, "r2", "near", [home.node.entry["peer"]], ())
+    runs(replica, "known", home.digest)
+    far, near = line_to(stack, home.nodes, 0, 1_000), line_to(stack, [replica], 20, 1_000)
+    runs(start(stack, home, "early", "near", near.addresses + far.addresses), "known", home.digest)
+    assert far.carried("down")[0] < 500_000 < near.carried("down")[0]
+
+
+@needs_engine
+def test_a_table_resumes_after_a_reset(home, stack):
+    """Each connection carries a third of the table."""
+    wire = Resetting(home.node, "peer", 350_000)
+    stack.callback(wire.listener.close)
+    node = joiner(home, "reset", "edge", wire.address, flags=CACHE, run=False)
+    node.run(wait=False)
+    stack.callback(node.kill)
+    eventually(lambda: asked(node), "the node has its settings")
+    runs(node, "known", home.digest)
+    assert wire.resets_count >= 2 and call(node.http, "GET", "/f/known/").text == "true"
+
+
+@needs_engine
+@pytest.mark.slow
+def test_a_deploy_waits_while_a_node_advances(fresh, stack, tmp_path):
+    """The line needs about a minute, and a deploy of this size would wait 34 seconds."""
+    cluster = fresh()
+    line = line_to(stack, cluster.nodes, 600, 0.15)
+    node = start(stack, cluster, "thin", "edge", line.addresses, (("--advertise", "127.0.0.2"),))
+    node.wait_ready()
+    done = quell("fn", "deploy", with_table(tmp_path), "--cluster", cluster.file)
+    assert done.returncode == 0 and "waiting: thin has received" in done.stderr, done
+    assert call(node.http, "GET", "/f/known/").text == "true"
+    assert line.carried("down")[0] < 1_500_000
 
 
 def test_equally_near_voters_share_the_lookups_also_after_a_restart(fresh, stack):

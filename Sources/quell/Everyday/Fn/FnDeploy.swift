@@ -236,21 +236,23 @@ struct Deployer {
             "ready", "active", "canary", "shadow", "excluded", "unreachable",
         ]
         var places: [VersionPlace] = []
-        for _ in Polling(pausingFor: .milliseconds(millis), every: .milliseconds(25)) {
-            places = try self.places(published.digest)
+        let waited: Int? = try poll(published.digest, forMillis: millis, everyMillis: 25) {
+            (version: VersionRow?) throws(Failure) -> Bool in
+            places = version?.places ?? []
             for place in places where place.state == "failed" {
                 throw Failure(
                     .configuration,
                     "\(place.node) refuses \(published.name): \(place.why ?? "no reason given")"
                 )
             }
-            if !places.isEmpty, places.allSatisfy({ settled.contains($0.state) }) { return }
+            return !places.isEmpty && places.allSatisfy { settled.contains($0.state) }
         }
+        guard let waited else { return }
         let late: [String] = places.filter { !settled.contains($0.state) }.map(\.node)
         let names: String = late.isEmpty ? published.name : late.joined(separator: ", ")
         throw Failure(
             .unreachable,
-            "\(names) did not become ready within \(millis / 1_000) s; "
+            "\(names) did not become ready within \(waited / 1_000) s; "
                 + "nothing was activated; see `quell fn status`"
         )
     }
