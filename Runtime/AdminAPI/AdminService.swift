@@ -401,7 +401,7 @@ package final class AdminService: HTTPService {
         case .shadow: return try tryFunction(call, .shadow, by: asker, exchange)
         case .promote: return try promoteFunction(call, by: asker, exchange)
         case .cacheLogs: return try cacheLogs(call, by: asker, exchange)
-        case .planFunction: try planFunction(call, by: asker, into: &answer)
+        case .planFunction: return try planFunction(call, by: asker, exchange, into: &answer)
         case .probe: return try probeFunction(call, by: asker, exchange)
         default: throw Refused.noAdminPath
         }

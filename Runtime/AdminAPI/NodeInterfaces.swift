@@ -73,6 +73,8 @@ package protocol ClusterControl: AnyObject {
     var cacheVersions: [CacheVersions] { get }
     /// The latest reports of all nodes about their functions.
     var fleet: Fleet { get }
+    /// The nodes' counts for the running shadows.
+    var shadows: ShadowLedger { get }
     /// Brings this node's own report, and the results of canaries and shadows, up to date.
     func refreshFleet()
     /// Fetches a function's log from the other nodes, then calls `AdminService.answer`.
@@ -201,6 +203,14 @@ package protocol FunctionDeployments: AnyObject {
         by asker: FunctionAsker,
         for exchange: Exchange
     )
+    /// Compares two versions on another thread; false if its queue is full.
+    ///
+    /// `done` gets nil if the node had no memory for them.
+    func inspect(
+        _ new: FunctionVersion,
+        against active: FunctionVersion?,
+        then done: @escaping (VersionInspection?) -> Void
+    ) -> Bool
     /// Asks each worker thread which version it runs, then calls `AdminService.answer`.
     func probe(_ name: String, _ digest: String?, for exchange: Exchange)
 }

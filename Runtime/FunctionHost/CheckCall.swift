@@ -185,7 +185,8 @@ public struct CheckCall: Sendable {
         return version.grants.terms.missing(in: details.context(of: index).attributes)
     }
 
-    private func streamClass(_ index: Int) -> StreamClass {
+    /// The class of an item's stream.
+    package func streamClass(_ index: Int) -> StreamClass {
         let byte: UInt8 = request[Abi.requestHeaderBytes + index * Abi.checkItemBytes + 24]
         return byte == StreamClass.transactional.rawValue ? .transactional : .marketing
     }
@@ -210,7 +211,7 @@ public struct CheckCall: Sendable {
             guard CheckCall.isWhole(response, count: taken) else { throw .badResponse }
             return taken
         } catch {
-            if taken == 1 { log(error, about: range.lowerBound, guest) }
+            if taken == 1, guest.keepsFaults { log(error, about: range.lowerBound, guest) }
             throw error
         }
     }

@@ -209,6 +209,11 @@ public struct Grants: Equatable, Sendable {
         return secrets.first { !known.contains(Array($0.utf8)) }
     }
 
+    /// The secrets of a fixture, where each value is the secret's name.
+    var fixtureSecrets: NamedValues {
+        NamedValues(secrets.map { (name: Array($0.utf8), value: Array($0.utf8)) })
+    }
+
     /// The manifest's variables, and those of these secrets that it names.
     func variables(with secrets: NamedValues) -> NamedValues {
         let own = variables.map { (name: Array($0.name.utf8), value: Array($0.value.utf8)) }

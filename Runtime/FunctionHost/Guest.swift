@@ -32,6 +32,8 @@ import FunctionKit
     private let isScript: Bool
     /// Limits the instances of this guest and others together; nil if it has a slot of its own.
     public var budget: InstanceBudget?
+    /// False if its failures are no part of the version's record.
+    var keepsFaults: Bool = true
     /// What a script threw in the latest call that failed; nil if that call ended otherwise.
     private(set) var exception: ScriptException?
 
@@ -113,7 +115,7 @@ import FunctionKit
 
     /// Keeps a failure for whoever wrote the function, unless it is the node's.
     func note(_ failure: CallFailure, _ request: @autoclosure () -> String, at millis: UInt64) {
-        guard failure != .unavailable else { return }
+        guard failure != .unavailable, keepsFaults else { return }
         let hasPlace = failure != .badResponse
         let detail: String? = hasPlace ? exception?.summary : oversizeCause
         version.faults.note(failure, hasPlace ? places : [], detail, request(), at: millis)

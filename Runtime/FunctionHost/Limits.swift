@@ -63,6 +63,8 @@ enum Limits {
     static let deadlineExtensionsCount = 250
     /// Milliseconds of the longest deadline that a function may have; a loop stands still for it.
     static let deadlineMillis = 50
+    /// Milliseconds of a call that compares two versions on a fixture: five of the longest.
+    static let rehearsalMillis: Int = 250
     /// Bytes of a request that one deadline covers: a body of 1 MiB. The largest request gets four.
     static let deadlineRequestBytes: Int = 1_081_344
     /// Messages of a JavaScript check that one deadline covers. A full batch gets eight.

@@ -116,8 +116,7 @@ extension Guest {
         let grants = version.grants
         guard !grants.variables.isEmpty || !grants.secrets.isEmpty else { return smoke.request }
         do throws(AbiError) {
-            let names = grants.secrets.map { Array($0.utf8) }
-            let secrets: NamedValues = NamedValues(names.map { (name: $0, value: $0) })
+            let secrets: NamedValues = grants.fixtureSecrets
             if version.spec.kind == .forward {
                 var change: ForwardedChange = try Abi.decodeChange(smoke.request.span)
                 change.variables = grants.variables(with: secrets)

@@ -16,7 +16,9 @@ import FunctionHost
 import FunctionKit
 package import NodeAPI
 import NodeCatalog
+import NodeShared
 package import Servers
+import Suppression
 package import Wire
 package import WorkerCore
 
@@ -111,7 +113,14 @@ package final class FunctionService {
                 failure = Refused(.unavailable, "The function's secret \(secret) is not set.")
                 continue
             }
-            switch functions.direct(name, request, caller, from: sender, skipsCanary: isPlatform) {
+            switch functions.direct(
+                name,
+                request,
+                caller,
+                from: sender,
+                skipsCanary: isPlatform,
+                outcome: outcome(of: name, by: asker, atMillis: request.nowMillis)
+            ) {
             case .unknown:
                 throw Refused(.notFound, "No such function; `quell fn list` shows them.")
             case .methods(let methods):
@@ -127,22 +136,57 @@ package final class FunctionService {
                     failure = Refused(.contentTooLarge, surplus.words)
                 } else {
                     batch.add(reply)
+                    if asker != nil {
+                        worker.metrics.senderRefusals.add(UInt64(reply.refusedCount))
+                    }
                     if let asker { assign(reply, of: name, by: asker, to: &batch) }
                     if batch.refusal != nil { functions.countUnavailable(name, replacing: reply) }
                 }
             }
         }
         batch.failure = failure
-        if isPlatform {
-            batch.refuseErasures(needing: "the tenant's own API key, because no grant covers it")
-        } else if asker?.mayErase == false {
-            batch.refuseErasures(needing: "an API key of scope `suppress`")
-        }
+        limitErasures(in: &batch, of: name, by: asker)
         if mayStage, let tenant = asker?.tenant {
             return stage(batch, of: name, tenant, call, rule, exchange, into: &answer)
         }
         batch.respond(nil, failure?.status == .unavailable ? callerRule : rule, into: &answer)
         return .answered
+    }
+
+    private func limitErasures(
+        in batch: inout StagedBatch,
+        of name: [UInt8],
+        by asker: FunctionCaller?
+    ) {
+        if grant(of: name, for: asker) != nil {
+            batch.refuseErasures(needing: "the tenant's own API key, because no grant covers it")
+        } else if asker?.mayErase == false {
+            batch.refuseErasures(needing: "an API key of scope `suppress`")
+        }
+    }
+
+    /// Tells what the node would respond and store for a reply, without reading any record.
+    private func outcome(
+        of name: [UInt8],
+        by asker: FunctionCaller?,
+        atMillis: UInt64
+    ) -> (DirectReply) -> CallOutcome {
+        { [unowned self] reply in
+            var batch: StagedBatch = StagedBatch()
+            if let asker { assign(reply, of: name, by: asker, to: &batch) }
+            limitErasures(in: &batch, of: name, by: asker)
+            let all: [SuppressionOutcome: Reason] = suppressions(
+                &batch,
+                of: name,
+                atMillis: atMillis
+            )
+            let refusal: UInt16? = batch.refusal.map { UInt16($0.status.code) }
+            // The function's own 5xx counts as a failure, whatever else the node refuses.
+            let own: UInt16 = reply.response.status
+            var outcome: CallOutcome = CallOutcome(status: own >= 500 ? own : refusal ?? own)
+            outcome.suppressions = all
+            return outcome
+        }
     }
 
     /// The largest body that is read for a function; a longer one is logged here and gets 413.

@@ -17,7 +17,6 @@ import FunctionHost
 import FunctionKit
 import NodeAPI
 import NodeCatalog
-import NodeShared
 import Suppression
 import Wire
 import WorkerCore
@@ -56,7 +55,6 @@ extension FunctionService {
                 "This version of the function has no grant. Run `quell fn grant add`."
             )
         }
-        worker.metrics.senderRefusals.add(UInt64(reply.refusedCount))
         for effect in reply.effects {
             let found: KnownTenant? =
                 grant == nil

@@ -51,6 +51,8 @@ private struct MeantRecord {
     let record: Resolved
     var atMillis: UInt64
     var status: BounceStatus?
+    /// True if all of its events have `unlessKnown`.
+    var unlessKnown: Bool
     let effect: AddressEffect
     let tenant: KnownTenant
 
@@ -213,6 +215,25 @@ extension FunctionService {
         }
     }
 
+    /// What a batch would store if none of its events were an echo, for comparing a shadow.
+    func suppressions(
+        _ batch: inout StagedBatch,
+        of name: [UInt8],
+        atMillis now: UInt64
+    ) -> [SuppressionOutcome: Reason] {
+        var all: [SuppressionOutcome: Reason] = [:]
+        for one in meant(&batch, of: name, [:]) {
+            let outcome: SuppressionOutcome = SuppressionOutcome(
+                one.key,
+                unlessKnown: one.unlessKnown,
+                atMillis: one.atMillis,
+                nowMillis: now
+            )
+            all[outcome] = one.effect.reason
+        }
+        return all
+    }
+
     /// The marks that effects on addresses stand for, each once; logs and counts the others.
     ///
     /// What is no address is nobody's, and no check allows it: where others are named as well, a
@@ -259,6 +280,7 @@ extension FunctionService {
                         record: record,
                         atMillis: effect.atMillis,
                         status: effect.bounceStatus,
+                        unlessKnown: effect.unlessKnown,
                         effect: effect,
                         tenant: tenant
                     )
@@ -269,6 +291,7 @@ extension FunctionService {
                 // Soft bounces of different days stay apart, because a tenant's rule counts days.
                 let day: UInt64 = key.reason == .softBounce ? effect.atMillis / 86_400_000 : 0
                 if let place = places[key]?[day] {
+                    if !one.unlessKnown { keys[place].unlessKnown = false }
                     // Of two events the later counts; one without a time is from now.
                     let before = keys[place].atMillis
                     keys[place].atMillis =

@@ -287,4 +287,6 @@ package enum FunctionResult: Sendable {
     case unwritten(why: String)
     /// The files were read again, and so many were corrupt or missing.
     case verified(damagedCount: Int)
+    /// Two versions were compared; nil if there was no memory for them.
+    case inspected(VersionInspection?)
 }

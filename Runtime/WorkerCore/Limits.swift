@@ -30,14 +30,16 @@ enum Limits {
     /// Bytes of a function's window that path, query and body do not get: the header, the fields
     /// around them and two header values of 256 bytes.
     static let directOverheadBytes = 1_024
-    /// Answers of one turn that are compared with a shadow's; those on top are not.
-    ///
-    /// With requests and answers of a window each, 32 KiB, they hold 8 MiB, and at 20 us a call
-    /// 5 ms.
-    static let comparisonsCount = 256
-    /// Nanoseconds of a turn for shadows, and the deadline of one call on top: with 64 connections
-    /// and a shadow just under the longest deadline it would be 3 s.
+    /// Bytes of the calls that wait for shadows on one worker thread: three bodies of 4 MiB.
+    static let comparisonsBytes: Int = 16 << 20
+    /// Bytes that a waiting call takes beside its bodies, so that at most 8,192 calls wait.
+    static let comparisonOverheadBytes: Int = 2_048
+    /// Bytes that a waiting call takes for each message or suppression, with a usual address.
+    static let comparedItemBytes: Int = 192
+    /// Nanoseconds of one slice of shadows, and one call on top; requests wait for that long.
     static let comparisonsNanos: UInt64 = 5_000_000
+    /// Suppressions that a finding lists for one fixture, so that it stays a line or two.
+    static let shownSuppressionsCount: Int = 5
     /// Long answers at once on one loop, 32 of them one tenant's at most: a batch holds 4 MiB, so
     /// 256 MiB at the very most.
     static let jobsCount = 64

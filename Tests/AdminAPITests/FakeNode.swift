@@ -332,6 +332,7 @@ extension FakeNode: FunctionDeployments, RepairControl, BackupControl {
     var runtime: FunctionRuntime { .builtIn(["check"]) }
     var cacheVersions: [CacheVersions] { [] }
     var fleet: Fleet { Fleet() }
+    var shadows: ShadowLedger { ShadowLedger() }
     func refreshFleet() {}
     func requestCacheLogs(of function: String, for exchange: Exchange) {}
     var labels: [ArtifactDigest: ArtifactLabel] { [:] }
@@ -347,6 +348,11 @@ extension FakeNode: FunctionDeployments, RepairControl, BackupControl {
         false
     }
     func ask(_: String, _: RolloutRequest, by asker: FunctionAsker, for exchange: Exchange) {}
+    func inspect(
+        _: FunctionVersion,
+        against active: FunctionVersion?,
+        then done: @escaping (VersionInspection?) -> Void
+    ) -> Bool { false }
     func probe(_ name: String, _ digest: String?, for exchange: Exchange) {}
     func endQuarantine(_ why: StaticString) {}
 

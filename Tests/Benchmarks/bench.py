@@ -30,7 +30,7 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x
 BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
            "tenants", "years", "seal", "etcd", "busy-wait", "uncached", "beyond-memory", "platform",
            "rotations", "idle", "idle-fleet", "thin-line", "catch-up", "join-clicks",
-           "slow-lines", "t", "z")
+           "slow-lines", "compare", "t", "z")
 """Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y", "js", "scan",
@@ -129,6 +129,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from calling import call_rows
     from catching_up import catch_up_rows, clicked_join_rows
     from clustered import majority_rows
+    from comparing import compare_rows
     from customers import platform_rows
     from deployed import deployed_rows, version_rows
     from edge_fleet import idle_fleet_rows, thin_line_rows
@@ -163,7 +164,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "s": subscription_rows, "scan": scan_rows, "addresses": address_rows,
             "valkey": valkey_rows, "sending-day": sending_day_rows, "rule-batch": batch_rows,
             "prepare": prepare_rows, "opt-out": opt_out_rows, "fairness": fairness_rows,
-            "newsletter": newsletter_rows, "mailers": mailer_rows,
+            "newsletter": newsletter_rows, "mailers": mailer_rows, "compare": compare_rows,
             "arrow": arrow_rows, "spark": spark_rows, "tables": table_rows,
             "paced": paced_rows, "topics": topic_rows, "admin": admin_rows,
             "cache-miss": miss_rows, "cache-start": cache_start_rows,

@@ -129,6 +129,9 @@ extension AdminService {
             json.sortedNames("unreported", view.unreported.map(\.name))
         }
         guard let trial = activation.trial else { return }
+        if trial.kind == .shadow, catalog.has(.fleetReports) {
+            comparison(of: activation, generation, view, into: &json)
+        }
         let results: TrialResults = deploys.machine.results(of: activation.name)
         json.key("results")
         json.beginObject()
@@ -152,7 +155,7 @@ extension AdminService {
 }
 
 extension JSONWriter {
-    fileprivate mutating func sortedNames(_ member: StaticString, _ names: [String]) {
+    mutating func sortedNames(_ member: StaticString, _ names: [String]) {
         key(member)
         beginArray()
         for name in names.sorted() { string(name) }

@@ -16,7 +16,12 @@ import Wire
 
 extension AdminService {
     /// Says what activating a version would do; changes nothing.
-    func planFunction(_ call: Call, by asker: FunctionAsker, into answer: inout HTTPAnswer) throws {
+    func planFunction(
+        _ call: Call,
+        by asker: FunctionAsker,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) throws -> Disposition {
         let manifest: (spec: FunctionSpec, grants: Grants) = try planned(call.json(), by: asker)
         let name: String = manifest.spec.name
         let unmet: [HealthFinding] =
@@ -34,8 +39,7 @@ extension AdminService {
         let versions: [FunctionVersion] = deploys.ready(name) + [configured].compactMap { $0 }
         let labels: [ArtifactDigest: ArtifactLabel] = deploys.labels
         let trial: String? = activation?.trial.map { hexText($0.digest.bytes) }
-        answer.json { json in
-            json.beginObject()
+        let plan: (inout JSONWriter) -> Void = { json in
             json.field("name", name)
             json.key("replaces")
             json.beginArray()
@@ -57,8 +61,16 @@ extension AdminService {
             json.key("unmet")
             json.preconditions(unmet)
             json.field("refusal", refusal)
+        }
+        if try call.json().flag("compare") {
+            return try inspect(call.json(), by: asker, exchange, after: plan)
+        }
+        answer.json { json in
+            json.beginObject()
+            plan(&json)
             json.endObject()
         }
+        return .answered
     }
 
     /// The version that a request describes: by its manifest, or by name and digest.

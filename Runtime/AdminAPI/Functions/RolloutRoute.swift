@@ -135,14 +135,17 @@ extension AdminService {
         let target = now.before.first { digest in notices.contains { $0.digest == digest } }
         // Only a first version goes back to the built-in function, which has none of its rules. An
         // automatic rollback empties the list, so an empty list proves nothing after one.
-        let isFirst: Bool = now.before.isEmpty && now.revert == nil
-        guard target != nil || deploys.isBuiltIn(name) && isFirst else {
+        let isFirst: Bool = now.before.isEmpty
+        // After the voters have ended a canary or shadow, a rollback would remove the good version.
+        guard now.revert == nil, target != nil || deploys.isBuiltIn(name) && isFirst else {
             let others = notices.filter { $0.name == name && $0.digest != now.digest }
                 .map { hexText($0.digest.bytes).prefix(12) }.joined(separator: ", ")
             throw Refused(
                 .conflict,
                 (now.revert == nil ? "" : "The voters have already rolled \(name) back. ")
-                    + "No earlier version of \(name) is available."
+                    + (target == nil
+                        ? "No earlier version of \(name) is available."
+                        : "Another rollback would remove the version that stayed active.")
                     + (others.isEmpty
                         ? "" : " `quell fn rollback \(name) --to DIGEST` takes any of: \(others).")
                     + (deploys.isBuiltIn(name)

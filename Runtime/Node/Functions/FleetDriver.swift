@@ -19,12 +19,16 @@ final class FleetDriver {
 
     private unowned let node: NodeLoop
     private(set) var fleet: Fleet = Fleet()
+    let shadows: ShadowDriver
     /// The revision that each connected member has received.
     private var sent: [PeerLinkID: UInt64] = [:]
     private var reportedRuntime: FunctionRuntime?
     private var errors: [String: Errors] = [:]
 
-    init(on node: NodeLoop) { self.node = node }
+    init(on node: NodeLoop) {
+        self.node = node
+        shadows = ShadowDriver(on: node)
+    }
 
     private var server: PeerServer? { node.holders?.server ?? node.peers.server }
 
@@ -56,6 +60,7 @@ final class FleetDriver {
 
     /// Tells the upstream nodes that this cache node's absence will be no loss.
     func announceStop() {
+        shadows.report(as: ownID)
         guard node.config.isCache else { return }
         round(over: server?.links ?? [])
         guard let report = fleet.entries[ownID]?.report else { return }
@@ -65,6 +70,8 @@ final class FleetDriver {
 
     /// Renews this node's report, and passes the counts of canaries and shadows to the rollout.
     func refresh() {
+        // First, so that no member hears that this node runs a shadow before it has its counts.
+        shadows.report(as: ownID)
         let tried: [Activation] = node.catalog.activations.map(\.activation)
             .filter { $0.trial != nil }
         let last: NodeReport? = fleet.entries[ownID]?.report
@@ -119,6 +126,13 @@ final class FleetDriver {
             report.functions[state.name] = one
         }
         return report
+    }
+
+    /// Sends a notice to each connected member that has room for it.
+    func broadcast(_ notice: PeerNotice) {
+        guard node.catalog.has(.fleetReports), let server else { return }
+        let frame: [UInt8] = notice.encoded
+        for link in sent.keys where server.hasRoom(link) { _ = server.send(link, frame.span) }
     }
 
     private func send() {

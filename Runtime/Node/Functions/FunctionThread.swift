@@ -15,6 +15,7 @@ import NodeConfig
 import NodeShared
 import Suppression
 import Synchronization
+import WorkerCore
 
 /// Something to be done.
 enum FunctionJob: Sendable {
@@ -28,6 +29,8 @@ enum FunctionJob: Sendable {
     case note([ArtifactNotice], [String: RunningVersion], dropped: [ArtifactDigest])
     /// Compare the files with these bytes, and write again those that differ.
     case verify([ArtifactDigest: [UInt8]])
+    /// Compare a version with the active one, or with the built-in function.
+    case inspect(Inspector.Stored, against: Inspector.Stored?)
     /// There is nothing more to do.
     case end
 }
@@ -90,6 +93,8 @@ final class FunctionThread: Sendable {
                 list = shelf.list
             case .verify(let files):
                 result = .verified(damagedCount: mend(files) + (shelf.list == list ? 0 : 1))
+            case .inspect(let new, let active):
+                result = .inspected(Inspector.inspect(new, against: active))
             case .end: return
             }
             // False only when the node loop has gone.

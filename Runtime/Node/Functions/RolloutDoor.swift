@@ -24,6 +24,7 @@ import Suppression
 import Synchronization
 import Token
 import Wire
+import WorkerCore
 
 /// What came of a deploy and concerns others than functions: the node loop answers, writes or logs.
 enum RolloutOutcome {
@@ -83,6 +84,8 @@ final class RolloutDoor: FunctionDeployments {
     private var mustNote = false
     /// Who waits for each verification of the files, oldest first.
     private var verifying: [(Bool) -> Void] = []
+    /// The same for each inspection.
+    private var inspecting: [(VersionInspection?) -> Void] = []
     // What the machine has heard of.
     private var knownGenerations: [String: RunningVersion] = [:]
     private var knownDeployers: [[UInt8]] = []
@@ -423,6 +426,7 @@ final class RolloutDoor: FunctionDeployments {
             step(.prepared(digest, failure: why))
         case .unwritten(let why):
             log.warning("the active function versions could not be saved", ["cause": why])
+        case .inspected(let inspection): inspecting.removeFirst()(inspection)
         case .verified(let damagedCount):
             if damagedCount > 0 {
                 log.warning("function files were corrupt or missing; writing them again")
@@ -659,6 +663,19 @@ final class RolloutDoor: FunctionDeployments {
     /// Lets the machine hear what admins asked for: what it refuses at once can only be answered
     /// when the exchange is known to wait.
     func serveAsked() { while !asked.isEmpty { step(asked.removeFirst()) } }
+
+    func inspect(
+        _ new: FunctionVersion,
+        against active: FunctionVersion?,
+        then done: @escaping (VersionInspection?) -> Void
+    ) -> Bool {
+        func stored(_ version: FunctionVersion) -> Inspector.Stored {
+            (version, ArtifactDigest(hex: version.digest).flatMap { files[$0] })
+        }
+        guard thread.post(.inspect(stored(new), against: active.map(stored))) else { return false }
+        inspecting.append(done)
+        return true
+    }
 
     /// Asks every serving loop for what it runs.
     func probe(_ name: String, _ digest: String?, for exchange: Exchange) {

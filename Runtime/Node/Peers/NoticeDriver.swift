@@ -84,6 +84,8 @@ final class NoticeDriver {
         case .fullNodes(let addresses)?: node.holders?.learn(addresses)
         case .purged(let hash)?: purges[link] = hash
         case .fleet(let update)?: reports.received(update, over: link)
+        case .shadow(let report, let isRelayed)?:
+            reports.shadows.received(report, isRelayed: isRelayed)
         case .wantNodeLog(let number, let name, let id)?:
             cacheLogs.relay(logOf: name, on: id, number: number, over: link)
         case nil: break

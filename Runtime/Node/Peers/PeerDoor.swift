@@ -542,6 +542,8 @@ extension NodeLoop {
 
     var fleet: Fleet { notices.reports.fleet }
 
+    var shadows: ShadowLedger { notices.reports.shadows.ledger }
+
     func refreshFleet() { notices.reports.refresh() }
 
     func requestCacheLogs(of function: String, for exchange: Exchange) {

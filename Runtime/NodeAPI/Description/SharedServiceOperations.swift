@@ -73,17 +73,26 @@ extension Operation {
 
     static let planFunction = Operation(
         "Get what a version would replace, and what the cluster lacks for it.",
-        json: .object([:], optional: ["manifest": .text, "name": .text, "digest": .shortDigest]),
-        answer: .object([
-            "name": .text,
-            "replaces": .list(
-                .object([
-                    "digest": .text, "version": .text, "message": .text, "active": .flag,
-                    "same_manifest": .flag,
-                ])
-            ),
-            "unmet": .list(.unmet), "refusal": Shape.text.orNull,
-        ]),
+        json: .object(
+            [:],
+            optional: [
+                "manifest": .text, "name": .text, "digest": .shortDigest,
+                "compare": Shape.flag.orNull,
+            ]
+        ),
+        answer: .object(
+            [
+                "name": .text,
+                "replaces": .list(
+                    .object([
+                        "digest": .text, "version": .text, "message": .text, "active": .flag,
+                        "same_manifest": .flag,
+                    ])
+                ),
+                "unmet": .list(.unmet), "refusal": Shape.text.orNull,
+            ],
+            optional: ["inspection": .inspection]
+        ),
         .notFound,
         .conflict
     )
@@ -92,6 +101,19 @@ extension Operation {
 extension Shape {
     fileprivate static let unmet = object([
         "kind": words(["warning", "note"]), "cause": text, "problem": text, "next": text,
+    ])
+    fileprivate static let inspection: Shape = object([
+        "kind": words(["http", "check", "unsubscribe", "preferences"]),
+        "baseline": words(["version", "built_in", "none"]), "active": text.orNull,
+        "generation": count, "pair": text, "can_suppress": flag, "tables_only": flag,
+        "did_job": flag, "shown": list(text),
+        "findings": list(
+            object([
+                "kind": text, "direction": words(["less", "more", "fails", "other"]),
+                "fixture": text.orNull, "detail": text,
+            ])
+        ),
+        "skipped": list(object(["fixture": text, "detail": text])),
     ])
     static let rateLimit = pattern("^0*([1-9][0-9]{0,6}|10000000)/[smh]$")
 }

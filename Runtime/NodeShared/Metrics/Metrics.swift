@@ -2,7 +2,7 @@
 //
 // Labels come from closed enums, never from a recipient, an address or a token.
 
-import Cluster
+package import Cluster
 package import FunctionHost
 import Suppression
 package import Synchronization
@@ -32,6 +32,8 @@ package final class LoopMetrics: Sendable {
     package let cachePeople = Gauge()
     /// The rules that this worker thread does not run although their grace period is over.
     package let overdueRules: Mutex<[String]> = Mutex([])
+    /// What this worker thread has compared for each running shadow.
+    package let shadows: Mutex<[ShadowKey: ShadowTally]> = Mutex([:])
     package let badTokens = Counter()
     package let mails = InlineArray<8, Counter> { _ in Counter() }
     package let milter = InlineArray<9, Counter> { _ in Counter() }

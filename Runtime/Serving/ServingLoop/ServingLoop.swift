@@ -41,6 +41,8 @@ final class ServingLoop: Turn {
     private var httpServer: HTTPServer?
     private var sweeper: EventLoop.Timer?
     private var cacheTimer: EventLoop.Timer?
+    /// Wakes an idle loop for the next slice of shadows.
+    private var shadowTimer: EventLoop.Timer?
     private var messages: [LoopMessage] = []
     private var isDraining = false
     private var jobsWentLast: Bool = false
@@ -123,6 +125,7 @@ final class ServingLoop: Turn {
                 functions.vouched(cache.lease)
             }
         }
+        shadowTimer = try EventLoop.Timer(on: loop, after: 0) { [loop] in loop.again() }
         loop.turn = self
         _ = worker.node.post(.listening(loop: worker.index))
         opening.waitForOthers()
@@ -198,9 +201,17 @@ final class ServingLoop: Turn {
         http.imports.goOnImporting(retries: false)
         send()
         worker.view.endTurn()
-        worker.functions.compare()
+        runShadows()
         publishCounters()
         if isDraining, servers.allSatisfy(\.isDrained) { finish() }
+    }
+
+    private func runShadows() {
+        if let nanos = worker.functions.compare() {
+            shadowTimer?.start(after: nanos / 1_000_000 + 1)
+        }
+        guard let counts = worker.functions.takeShadowCounts() else { return }
+        door.metrics.shadows.withLock { $0 = counts }
     }
 
     /// Gives one time slice to the backlogs or to the jobs, which alternate while both have work.
@@ -343,6 +354,7 @@ final class ServingLoop: Turn {
         sweeper?.close()
         http.imports.close()
         cacheTimer?.close()
+        shadowTimer?.close()
         door.mailbox.close()
         worker.view.close()
         _ = worker.node.post(.drained(loop: worker.index))

@@ -68,7 +68,7 @@ struct CheckLanes {
     private var main = CheckLane()
     private var side = CheckLane()
     /// What serves has said of each item of the shadow's share.
-    private var words: [Decision] = []
+    private var words: [RuleOutcome] = []
     /// For each item of the shadow's share, its place in the main lane.
     private var places: [Int] = []
 
@@ -108,7 +108,7 @@ struct CheckLanes {
                 if checking.serving == nil {
                     let word = Check.decide(item, nowMillis: run.nowMillis)
                     decisions[index] = tightened(decisions[index], by: word)
-                    if isTried { words.append(word) }
+                    if isTried { words.append(word == .allow ? .allow : .deny) }
                 } else {
                     if isTried { places.append(main.indices.count) }
                     if isDetailed {
@@ -143,11 +143,13 @@ struct CheckLanes {
         if let serving = checking.serving, !main.indices.isEmpty,
             Self.serve(&main, serving, rule.reasons, run, &decisions, &findings)
         {
-            for place in places { words.append(main.call.decision(place)) }
+            for place in places {
+                words.append(main.call.outcome(place, of: serving.guest.version))
+            }
         }
         if let trial = checking.trial, !side.indices.isEmpty {
             if !trial.isCanary {
-                compare(trial.version, run, &comparisons)
+                compare(checking, run, &comparisons)
             } else if Self.isAnswered(&side, trial.version, run) {
                 Self.follow(side, trial.version, rule.trialReasons, run, &decisions, &findings)
             } else if let serving = checking.serving {
@@ -265,11 +267,13 @@ struct CheckLanes {
 
     /// Leaves the shadow's share for later; without an answer there is nothing to compare it with.
     private mutating func compare(
-        _ shadow: ServedVersion,
+        _ function: ServedFunction,
         _ run: CheckRun,
         _ comparisons: inout Comparisons
     ) {
-        guard words.count == side.indices.count else { return }
+        guard words.count == side.indices.count else {
+            return comparisons.count(for: function) { $0.activeFailed += UInt64(side.call.count) }
+        }
         let question = Comparison.checks(
             side.call,
             words,
@@ -277,7 +281,7 @@ struct CheckLanes {
             nowMillis: run.nowMillis
         )
         // Its room has gone with it.
-        if comparisons.append(shadow, run.sender, question) { side.call = CheckCall() }
+        if comparisons.append(function, run.sender, question) { side.call = CheckCall() }
     }
 }
 

@@ -1,107 +1,238 @@
-// What a shadow is asked: the same as what serves, and counted beside what was answered.
+// Gives shadows the requests that the active versions have answered, and compares the outcomes.
 //
-//     request ─► what serves ─► answer ─► flushed ─► shadow, compared, forgotten
+//     request ─► active version ─► response sent ─► queue ─► shadow ─► counts
 //
-// A shadow never delays an answer that is known: questions wait for the end of the turn in which
-// they came. The next turn it delays by some milliseconds at most; what is not asked by then is not
-// compared, and `compared` in `fn status` counts what was. What it would stage is forgotten.
+// Nothing that a shadow does takes effect. After each slice of shadows, the worker thread has as
+// long again for other work. A call for which the queue has no room counts as skipped.
 
+import Cluster
 import EventLoop
 import FunctionHost
 import FunctionKit
 import Suppression
 import Wire
 
-/// One question to a shadow, and what was answered to it already.
+/// One request for a shadow, and the active version's result.
 enum Comparison {
     /// A request to a link.
     case link(Request, Response, [FunctionKit.Effect])
-    /// A request to /f/NAME/.
-    case direct(Request, DirectReply, DirectCaller)
-    /// Checks of one call, and the word on each.
-    case checks(CheckCall, [Decision], tenant: TenantID, nowMillis: UInt64)
+    /// A request to /f/NAME/, and what the node would make of a reply to it.
+    case direct(Request, DirectReply, DirectCaller, (DirectReply) -> CallOutcome)
+    /// The messages of one call, and the outcome of each.
+    case checks(CheckCall, [RuleOutcome], tenant: TenantID, nowMillis: UInt64)
+
+    /// About as much memory as it holds.
+    fileprivate var bytes: Int {
+        switch self {
+        case .link(let request, let response, _): request.body.count + response.body.count
+        case .direct(let request, let reply, _, _):
+            request.path.count + request.query.count + request.body.count
+                + reply.response.body.count + reply.effects.count * Limits.comparedItemBytes
+        case .checks(let call, _, _, _): call.count * Limits.comparedItemBytes
+        }
+    }
+
+    fileprivate var callsCount: UInt64 {
+        if case .checks(let call, _, _, _) = self { UInt64(call.count) } else { 1 }
+    }
 }
 
-/// The questions of one turn.
+/// The queue of one worker thread, and the counts of its shadows.
 struct Comparisons {
-    private var waiting: [(shadow: ServedVersion, sender: Sender, question: Comparison)] = []
+    private struct Entry {
+        let function: ServedFunction
+        let sender: Sender
+        let comparison: Comparison
+        /// The result is that of the previous version or the built-in function.
+        let hasActiveFailed: Bool
+        let bytes: Int
+    }
 
-    /// Takes a question; false when too many wait: that answer is not compared, nor counted so.
+    /// The next entries, the first one last, and those that came after them.
+    private var next: [Entry] = []
+    private var later: [Entry] = []
+    private var queuedBytes: Int = 0
+    private var resumeNanos: UInt64 = 0
+    private var counts: [ShadowKey: ShadowTally] = [:]
+    private var hasNews: Bool = false
+
+    /// Queues a call for a function's shadow; false if there is no room.
     mutating func append(
-        _ shadow: ServedVersion,
+        _ function: ServedFunction,
         _ sender: Sender,
-        _ question: Comparison
+        _ comparison: Comparison,
+        hasActiveFailed: Bool = false
     ) -> Bool {
-        guard waiting.count < Limits.comparisonsCount else { return false }
-        waiting.append((shadow, sender, question))
+        let bytes: Int = comparison.bytes + Limits.comparisonOverheadBytes
+        guard queuedBytes + bytes <= Limits.comparisonsBytes else {
+            count(for: function) { $0.skipped += comparison.callsCount }
+            return false
+        }
+        queuedBytes += bytes
+        later.append(
+            Entry(
+                function: function,
+                sender: sender,
+                comparison: comparison,
+                hasActiveFailed: hasActiveFailed,
+                bytes: bytes
+            )
+        )
         return true
     }
 
-    /// Asks all of them, or as many as there is time for.
-    ///
-    /// - Parameter buffer: the caller's, reused from call to call.
-    mutating func settle(_ buffer: inout [UInt8]) {
-        guard !waiting.isEmpty else { return }
-        let end = Clock.bootNanoseconds() + Limits.comparisonsNanos
-        for (shadow, sender, question) in waiting where Clock.bootNanoseconds() < end {
-            Comparisons.ask(shadow, sender, question, &buffer)
-            // What serves has answered the same.
-            shadow.blame()
-        }
-        // Questions hold requests of up to a window; their room is not kept.
-        waiting = []
+    /// Changes the counts of a function's shadow.
+    mutating func count(for function: ServedFunction, _ change: (inout ShadowTally) -> Void) {
+        change(&counts[function.shadowKey, default: ShadowTally()])
+        hasNews = true
     }
 
-    private static func ask(
+    /// Forgets the calls and counts of all shadows but these.
+    mutating func keep(_ shadows: Set<ShadowKey>) {
+        later = (next.reversed() + later).filter { shadows.contains($0.function.shadowKey) }
+        next = []
+        queuedBytes = later.reduce(0) { $0 + $1.bytes }
+        counts = counts.filter { shadows.contains($0.key) }
+        hasNews = true
+    }
+
+    /// The counts, if they have changed since the last call.
+    mutating func takeNews() -> [ShadowKey: ShadowTally]? {
+        defer { hasNews = false }
+        return hasNews ? counts : nil
+    }
+
+    /// Runs one slice, if it is due.
+    ///
+    /// - Parameter buffer: the caller's, reused from call to call.
+    /// - Returns: the nanoseconds until the next slice; nil if the queue is empty.
+    mutating func settle(_ buffer: inout [UInt8]) -> UInt64? {
+        guard queuedBytes > 0 else { return nil }
+        let start: UInt64 = Clock.kernelNanoseconds()
+        guard start >= resumeNanos else { return resumeNanos - start }
+        var spent: UInt64 = 0
+        while spent < Limits.comparisonsNanos {
+            if next.isEmpty { (next, later) = (later.reversed(), []) }
+            guard let entry = next.popLast() else { break }
+            queuedBytes -= entry.bytes
+            if let shadow = entry.function.trial?.version {
+                count(for: entry.function) { Comparisons.run(entry, shadow, &$0, &buffer) }
+                // The active version has answered the same request.
+                shadow.blame()
+            }
+            spent = Clock.kernelNanoseconds() - start
+        }
+        resumeNanos = start + 2 * spent
+        return queuedBytes > 0 ? spent : nil
+    }
+
+    private static func run(
+        _ entry: Entry,
         _ shadow: ServedVersion,
-        _ sender: Sender,
-        _ question: Comparison,
+        _ counts: inout ShadowTally,
         _ buffer: inout [UInt8]
     ) {
-        let tally = shadow.guest.version.tally
-        switch question {
+        func count(_ active: CallOutcome, _ new: CallOutcome?, _ isSame: Bool, _ request: Request) {
+            if let new {
+                let loosened: Int = active.missing(in: new).isEmpty ? 0 : 1
+                shadow.guest.version.tally.compared(
+                    1,
+                    differing: isSame ? 0 : 1,
+                    loosened: loosened
+                )
+            }
+            if entry.hasActiveFailed {
+                counts.activeFailed += 1
+            } else if new == nil, !shadow.hasCrashed {
+                counts.skipped += 1
+            } else {
+                counts.compare(active, new ?? CallOutcome(status: nil), atMillis: request.nowMillis)
+            }
+        }
+        switch entry.comparison {
         case .link(let request, let response, let effects):
-            let other = shadow.answer(sender) { guest throws(CallFailure) in
+            let other: LinkAnswer? = shadow.answer(entry.sender) { guest throws(CallFailure) in
                 try guest.answer(request, &buffer)
             }
-            guard let other else { return }
-            tally.compared((response, effects), (other.response, other.context.effects))
-        case .direct(let request, let reply, let caller):
-            let other = shadow.answer(sender) { guest throws(CallFailure) in
+            count(
+                CallOutcome(response, effects, to: request),
+                other.map { CallOutcome($0.response, $0.context.effects, to: request) },
+                other?.response == response && other?.context.effects == effects,
+                request
+            )
+        case .direct(let request, let reply, let caller, let outcome):
+            var other: DirectReply? = shadow.answer(entry.sender) { guest throws(CallFailure) in
                 try guest.sendable(request, caller, &buffer)
             }
-            guard let other else { return }
-            tally.compared((reply.response, reply.effects), (other.response, other.effects))
-        case .checks(var call, let words, let tenant, let nowMillis):
+            // A promotion would carry a grant over to the shadow.
+            other?.digest = reply.digest
+            let active: CallOutcome = outcome(reply)
+            let isSame: Bool = other?.response == reply.response && other?.effects == reply.effects
+            count(active, other == reply ? active : other.map(outcome), isSame, request)
+        case .checks(var call, let outcomes, let tenant, let nowMillis):
+            var isAnswered: Bool = true
             if call.firstClass(governedBy: shadow.guest.version) == nil {
                 call.skip(shadow.guest.version)
             } else {
-                let isAnswered: Void? = shadow.answer(sender) { guest throws(CallFailure) in
+                let answer: Void? = shadow.answer(entry.sender) { guest throws(CallFailure) in
                     try call.ask(guest, tenant: tenant, nowMillis: nowMillis)
                 }
-                guard isAnswered != nil else { return }
+                isAnswered = answer != nil
             }
-            var (differing, loosened) = (0, 0)
-            for (place, word) in words.enumerated() {
-                let isAllowed = call.decision(place) == .allow
-                if isAllowed != (word == .allow) { differing += 1 }
-                if isAllowed, word != .allow { loosened += 1 }
+            guard isAnswered || shadow.hasCrashed else {
+                return counts.skipped += UInt64(call.count)
             }
-            tally.compared(words.count, differing: differing, loosened: loosened)
+            let version: FunctionVersion = shadow.guest.version
+            let classes: [RuleClasses] = [entry.function.state.version, version].compactMap {
+                $0.map { RuleClasses(only: $0.grants.onlyClass) }
+            }
+            var (differing, loosened): (Int, Int) = (0, 0)
+            for (place, active) in outcomes.enumerated() {
+                let new: RuleOutcome? = isAnswered ? call.outcome(place, of: version) : nil
+                if new?.permits != active.permits { differing += 1 }
+                if new?.permits == true, !active.permits { loosened += 1 }
+                // Mail that neither version governs is no evidence.
+                guard classes.contains(where: { $0.governs(call.streamClass(place)) }) else {
+                    continue
+                }
+                counts.compare(active, new, atMillis: nowMillis)
+            }
+            guard isAnswered else { return }
+            version.tally.compared(outcomes.count, differing: differing, loosened: loosened)
         }
     }
 }
 
-extension Tally {
-    /// Counts a shadow's answer beside the one that was given.
-    fileprivate func compared<Staged: Equatable>(
-        _ given: (response: Response, effects: [Staged]),
-        _ other: (response: Response, effects: [Staged])
-    ) {
-        let isOther = given.response != other.response || given.effects != other.effects
-        // A suppression that the shadow would not stage is somebody who would get more mail.
-        let isLoose = given.effects.contains { !other.effects.contains($0) }
-        compared(1, differing: isOther ? 1 : 0, loosened: isLoose ? 1 : 0)
+extension ServedFunction {
+    var shadowKey: ShadowKey { ShadowKey(function: state.name, generation: state.generation) }
+}
+
+extension CheckCall {
+    /// What a version has decided about an item.
+    func outcome(_ index: Int, of version: FunctionVersion) -> RuleOutcome {
+        if decision(index) == .allow { return most(index).map { .cap($0) } ?? .allow }
+        // A node also postpones for a missing attribute, and for a cap without `state`.
+        let waits: Bool =
+            notBefore(index) != nil || most(index) != nil || missingAttribute(index, version) != nil
+        return waits ? .postpone : .deny
+    }
+}
+
+extension CallOutcome {
+    /// What a page adds to the opt-out that the node stores without it.
+    init(_ response: Response, _ effects: [FunctionKit.Effect], to request: Request) {
+        self.init(status: response.status)
+        guard let claims = request.claims, !effects.isEmpty else { return }
+        var own: [FunctionKit.Effect] = [.suppress(claims.scope, .unsubscribe)]
+        if request.outcome == .confirmedAll { own.append(.suppress(.tenant, .unsubscribe)) }
+        if request.outcome == .chosen, let form = Intent.read(request.body, request.contentType) {
+            own = Choice(form)?.effects(claims, offered: request.topics) ?? []
+        }
+        for case .suppress(let scope, let reason) in effects.filter({ !own.contains($0) }) {
+            let key: MarkKey = Resolved.stated(reason, in: scope).key(of: claims.person)
+            let one: SuppressionOutcome = .init(key, unlessKnown: false, atMillis: 0, nowMillis: 0)
+            suppressions[one] = reason
+        }
     }
 }
 

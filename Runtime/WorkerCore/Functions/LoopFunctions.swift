@@ -48,6 +48,8 @@ package final class LoopFunctions {
     package private(set) var causes: RuleCauses = RuleCauses()
     private var comparisons = Comparisons()
     private var overdue: OverdueRules
+    /// Set while `note` and `count` do nothing.
+    private var isQuiet: Bool = false
 
     package init(_ runtime: FunctionRuntime, stalenessBoundNanos: UInt64) {
         overdue = OverdueRules(runtime, boundNanos: stalenessBoundNanos)
@@ -106,6 +108,7 @@ package final class LoopFunctions {
                 direct[Array(state.name.utf8)] = served
             }
         }
+        comparisons.keep(Set(byName.values.filter { $0.trial != nil }.map(\.shadowKey)))
     }
 
     /// The rules and pages that apply to a tenant.
@@ -122,8 +125,16 @@ package final class LoopFunctions {
     /// Which rule has denied a message of the last run and why, as a number of `causes`.
     func cause(_ index: Int) -> UInt32 { findings.cause(index) }
 
-    /// Asks shadows what was answered in this turn; its answers have left.
-    package func compare() { comparisons.settle(&buffer) }
+    /// Runs shadows for one slice; returns the nanoseconds until the next, if calls still wait.
+    package func compare() -> UInt64? {
+        // A shadow's suppressions take the node's usual path, and must leave no trace on it.
+        isQuiet = true
+        defer { isQuiet = false }
+        return comparisons.settle(&buffer)
+    }
+
+    /// The counts of the running shadows, if they have changed since the last call.
+    package func takeShadowCounts() -> [ShadowKey: ShadowTally]? { comparisons.takeNews() }
 
     /// Hands them over; whoever asks for a run does so before the next.
     package func takeCounted() -> [CountedAllow] {
@@ -144,15 +155,15 @@ package final class LoopFunctions {
         let pages: TenantFunctions = request.claims.map { of($0.person.tenant) } ?? shared
         guard let served = isPreferences ? pages.preferences : pages.unsubscribe, served.hasVersion
         else {
-            return builtIn(request, isPreferences: isPreferences)
+            return Self.builtIn(request, isPreferences: isPreferences)
         }
         // Sticky by recipient; without a valid link there is none, and nothing to try.
         let subject = request.claims?.person.recipient.low
         let sender = request.claims.map { Sender(person: $0.person) } ?? Sender(peer: peer())
         let given = given(request, served, subject, sender, isPreferences: isPreferences)
-        if let subject, let shadow = served.shadow(for: subject) {
+        if let subject, served.shadow(for: subject) != nil {
             let (response, context) = given
-            _ = comparisons.append(shadow, sender, .link(request, response, context.effects))
+            compareLater(.link(request, response, context.effects), served, sender)
         }
         return given
     }
@@ -195,7 +206,18 @@ package final class LoopFunctions {
         let ask = { (guest: Guest) throws(CallFailure) -> LinkAnswer? in
             guest.version.grants.hasForms ? try guest.answer(request, &self.buffer) : nil
         }
-        return served.answer(Sender(person: person), canary: canary, ask) ?? nil
+        let sender: Sender = Sender(person: person)
+        let answer: LinkAnswer? = served.answer(sender, canary: canary, ask) ?? nil
+        let shadow: ServedVersion? = served.shadow(for: person.recipient.low)
+        if let answer, shadow?.guest.version.grants.hasForms == true {
+            compareLater(.link(request, answer.response, answer.context.effects), served, sender)
+        }
+        return answer
+    }
+
+    private func compareLater(_ call: Comparison, _ served: ServedFunction, _ sender: Sender) {
+        let hasFailed: Bool = served.serving?.failure != nil
+        _ = comparisons.append(served, sender, call, hasActiveFailed: hasFailed)
     }
 
     /// The function of kind `forward` that a tenant means by a name: its own, or a shared one.
@@ -223,10 +245,10 @@ package final class LoopFunctions {
         if let answer = served.answer(sender, canary: canary, ask) {
             return (answer.response, answer.context)
         }
-        return builtIn(request, isPreferences: isPreferences)
+        return Self.builtIn(request, isPreferences: isPreferences)
     }
 
-    private func builtIn(_ request: Request, isPreferences: Bool) -> (Response, Context) {
+    static func builtIn(_ request: Request, isPreferences: Bool) -> (Response, Context) {
         var context = Context()
         let isPlainOptOut: Bool =
             request.outcome == .oneClick || request.outcome == .confirmed
@@ -320,6 +342,7 @@ package final class LoopFunctions {
 
     /// Writes into a function's log.
     package func note(_ name: [UInt8], _ text: String) {
+        guard !isQuiet else { return }
         direct[name]?.state.version?.log.note(text)
     }
 
@@ -336,6 +359,7 @@ package final class LoopFunctions {
 
     /// Counts events that the node decided about itself.
     package func count(_ name: [UInt8], _ times: Int, as outcome: EventOutcome) {
+        guard !isQuiet else { return }
         direct[name]?.state.version?.tally.add(times, to: outcome)
     }
 
@@ -346,19 +370,22 @@ package final class LoopFunctions {
     }
 
     /// Asks a deployed function of kind `http`.
+    ///
+    /// `outcome` is evaluated only for a shadow; it tells what the node would make of a reply.
     package func direct(
         _ name: [UInt8],
         _ request: Request,
         _ caller: DirectCaller,
         from sender: Sender,
-        skipsCanary: Bool
+        skipsCanary: Bool,
+        outcome: @autoclosure () -> (DirectReply) -> CallOutcome
     ) -> DirectAnswer {
         guard let served = direct[name] else {
             return overdue.isLoading(String(decoding: name, as: UTF8.self)) ? .failed : .unknown
         }
         guard let version = served.state.version else { return .failed }
         // Sticky by request: there is no recipient that the host knows of.
-        let subject = served.trial == nil ? 0 : request.hash
+        let subject = served.trial?.isCanary == true ? request.hash : 0
         let ask = { (guest: Guest) throws(CallFailure) in
             try guest.sendable(request, caller, &self.buffer)
         }
@@ -369,17 +396,15 @@ package final class LoopFunctions {
             if let answer = canary?.answer(sender, ask) { return .answer(answer) }
             return .methods(version.methods)
         }
+        let isShadowed: Bool =
+            served.shadow(for: request.hash)?.guest.version.takes(request.method) == true
         guard let answer = served.answer(sender, canary: canary, ask) else {
+            if isShadowed { comparisons.count(for: served) { $0.activeFailed += 1 } }
             if canary?.guest.version.isPinned != true { version.tally.responded(status: 503) }
             canary?.guest.version.tally.responded(status: 503)
             return .failed
         }
-        // What waits for a shadow is kept whole: only as much as most functions take.
-        if request.body.count <= FunctionKit.Limits.requestBytes,
-            let shadow = served.shadow(for: subject), shadow.guest.version.takes(request.method)
-        {
-            _ = comparisons.append(shadow, sender, .direct(request, answer, caller))
-        }
+        if isShadowed { compareLater(.direct(request, answer, caller, outcome()), served, sender) }
         return .answer(answer)
     }
 
@@ -480,7 +505,7 @@ extension Request {
 
 extension FunctionVersion {
     /// Whether it answers to this method.
-    fileprivate func takes(_ method: Method) -> Bool {
+    func takes(_ method: Method) -> Bool {
         methods.contains { $0.method == method }
     }
 }

@@ -23,12 +23,17 @@ final class ServedVersion {
     private var ruleBreakers: RuleBreakers = RuleBreakers()
     /// Whose request it has just failed, until it is known what others make of that.
     private var accuser: Sender?
+    /// Why the latest call of `answer` had no result.
+    private(set) var failure: CallFailure?
 
     init?(_ version: FunctionVersion?, _ budget: InstanceBudget?) {
         guard let guest = version?.guest() else { return nil }
         guest.budget = budget
         self.guest = guest
     }
+
+    /// Whether that was the version's own fault, which a timeout on a busy machine need not be.
+    var hasCrashed: Bool { ![nil, .deadline, .unavailable, .breakerOpen].contains(failure) }
 
     /// Whether it is called although its breaker is open.
     ///
@@ -45,8 +50,9 @@ final class ServedVersion {
     ) -> Answer? {
         let tally = guest.version.tally
         let started = Clock.kernelNanoseconds()
-        accuser = nil
+        (accuser, failure) = (nil, nil)
         guard breaker.permits(sender.number, now: started) || ignoresBreaker else {
+            failure = .breakerOpen
             tally.failed(.breakerOpen)
             return nil
         }
@@ -57,6 +63,7 @@ final class ServedVersion {
             breaker.succeeded(sender.number, now: now)
             return answer
         } catch {
+            failure = error
             tally.failed(error)
             breaker.failed(sender.number, now: Clock.kernelNanoseconds())
             // A node without room for an instance says nothing about the version.
@@ -241,8 +248,10 @@ final class ServedFunction {
     }
 
     /// The shadow, if this one's request is asked of it as well.
-    func shadow(for subject: UInt64) -> ServedVersion? {
-        guard let trial, !trial.isCanary, trial.share.contains(subject) else { return nil }
+    func shadow(for subject: @autoclosure () -> UInt64) -> ServedVersion? {
+        guard let trial, !trial.isCanary,
+            state.trial?.percent == 100 || trial.share.contains(subject())
+        else { return nil }
         return trial.version
     }
 

@@ -68,6 +68,9 @@ public enum PeerNotice: Equatable, Sendable {
     case fleet(FleetUpdate)
     /// Asks a member for a function's log on itself or on one of its cache nodes; since format 8.
     case wantNodeLog(number: UInt64, function: String, NodeID)
+    /// A node's counts for a shadow. It is a `fleet` notice whose first byte release 0.7.0 does not
+    /// know, so such a node ignores it; a new kind of message would end the connection.
+    case shadow(ShadowReport, isRelayed: Bool)
 
     /// Whether a frame is one of these messages.
     public static func isNotice(_ frame: Span<UInt8>) -> Bool {
@@ -121,6 +124,9 @@ public enum PeerNotice: Equatable, Sendable {
             out += [104, update.presence.rawValue]
             out.append(bigEndian: update.absentNanos)
             update.report.encode(into: &out)
+        case .shadow(let report, let isRelayed):
+            out += [104, isRelayed ? 17 : 16]
+            report.encode(into: &out)
         case .wantNodeLog(let number, let function, let node):
             out.append(105)
             out.append(bigEndian: number)
@@ -180,9 +186,12 @@ public enum PeerNotice: Equatable, Sendable {
             return
         }
         if bytes[1] == 104 {
-            guard let presence = FleetUpdate.Presence(rawValue: try cursor.u8(bytes)) else {
-                throw .malformed
+            let first: UInt8 = try cursor.u8(bytes)
+            if first == 16 || first == 17 {
+                self = .shadow(try ShadowReport(bytes, at: &cursor), isRelayed: first == 17)
+                return
             }
+            guard let presence = FleetUpdate.Presence(rawValue: first) else { throw .malformed }
             let nanos: UInt64 = try cursor.u64(bytes)
             let report: NodeReport = try NodeReport(bytes, at: &cursor)
             self = .fleet(FleetUpdate(presence, report, absentNanos: nanos))
