@@ -71,6 +71,8 @@ public struct PackedFunction: Sendable {
     package var name: String { artifact.manifest.spec.name }
     /// Whether it is of kind `check`.
     package var isRule: Bool { artifact.manifest.kind == .check }
+    /// Whether it is of kind `forward`.
+    package var isForwarder: Bool { artifact.manifest.kind == .forward }
     /// Its manifest as it is signed.
     package var manifestText: String {
         String(decoding: artifact.manifest.canonical, as: UTF8.self)

@@ -19,5 +19,8 @@ tables:
 smoke:
   - request: fixtures/person.http
     expect: fixtures/person.txt
+  # Put an entry of your own lists into each of these, so that `--compare` sees both denials.
+  - request: fixtures/blocked-address.http
+  - request: fixtures/blocked-domain.http
 build:
   entry: src/index.ts

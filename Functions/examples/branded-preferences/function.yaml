@@ -8,5 +8,7 @@ limits:
 smoke:
   - request: fixtures/page.http
   - request: fixtures/topics.http
+  - request: fixtures/pause.http
+  - request: fixtures/late.http
 build:
   entry: src/index.ts

@@ -8,5 +8,8 @@ state:
 smoke:
   - request: fixtures/noon.http
     expect: fixtures/noon.txt
+  - request: fixtures/night.http
+  - request: fixtures/clocks-change.http
+  - request: fixtures/receipt.http
 build:
   entry: src/index.ts

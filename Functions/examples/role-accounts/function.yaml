@@ -7,5 +7,9 @@ sees: [address]            # only an admin can activate the first version that h
 smoke:
   - request: fixtures/person.http
     expect: fixtures/person.txt
+  - request: fixtures/role.http
+    expect: fixtures/role.txt
+  - request: fixtures/domain.http
+    expect: fixtures/domain.txt
 build:
   entry: src/index.ts

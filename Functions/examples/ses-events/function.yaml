@@ -16,5 +16,9 @@ smoke:
     expect: fixtures/bounce.txt
   - request: fixtures/complaint.http
     expect: fixtures/complaint.txt
+  - request: fixtures/unsubscribe.http
+    expect: fixtures/unsubscribe.txt
+  - request: fixtures/delivery.http
+    expect: fixtures/delivery.txt
 build:
   entry: src/index.ts

@@ -7,5 +7,7 @@ capabilities:
 smoke:
   - request: fixtures/page.http
   - request: fixtures/answer.http
+  - request: fixtures/all-mail.http
+  - request: fixtures/broken.http
 build:
   entry: src/index.ts

@@ -26,6 +26,13 @@ public struct ActivatedFunction: Sendable {
     public let json: String
 }
 
+extension ActivatedFunction {
+    /// A function of which no version has served.
+    package init(neverActivated name: String) {
+        self.init(name: name, digest: nil, generation: 0, trial: nil, json: "")
+    }
+}
+
 /// What is to be done with a version beside the one that serves.
 public enum FunctionTrial: String, Sendable {
     /// It answers a share of recipients.
@@ -171,6 +178,8 @@ public struct ActivationRow: Sendable {
     package let unreported: [String]
     /// The calls of the canary or shadow on all nodes.
     package let results: ResponseRow?
+    /// A shadow's outcomes on all nodes; nil from a release before 0.8.0.
+    package let comparison: ShadowCounts?
 
     /// The same as the result of a change.
     package var activated: ActivatedFunction {
@@ -201,6 +210,7 @@ public struct ActivationRow: Sendable {
         lagging = json["lagging"]?.array?.compactMap(\.string)
         unreported = json["unreported"]?.array?.compactMap(\.string) ?? []
         results = json["results"].flatMap(ResponseRow.init)
+        comparison = json["comparison"].flatMap(ResponseRow.init).map(ShadowCounts.init)
     }
 }
 

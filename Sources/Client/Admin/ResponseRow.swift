@@ -26,6 +26,9 @@ public struct ResponseRow: Sendable {
     /// The strings of a member that is a list.
     public func texts(_ name: String) -> [String] { value[name]?.array?.compactMap(\.string) ?? [] }
 
+    /// A member that is an object.
+    func row(_ name: String) -> ResponseRow? { value[name].flatMap(ResponseRow.init) }
+
     /// The objects of a member that is a list.
     package func rows(_ name: String) -> [ResponseRow] {
         value[name]?.array?.compactMap(ResponseRow.init) ?? []

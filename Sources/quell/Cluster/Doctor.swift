@@ -258,7 +258,7 @@ enum ClusterCheck {
             }
             let doors: Endpoints = Endpoints(addresses: answering, key: all.key, tenant: all.tenant)
             found += try together(doors) + ExposureCheck.findings(doors)
-            found += EngineCheck.findings(doors)
+            found += EngineCheck.findings(doors) + unfinishedRollouts(doors)
         }
         let hasLoss: Bool = seen.notes.contains { $0.cause == "cache_lost" }
         if !atEdge, !hasLoss, found[before...].allSatisfy({ $0.kind == .note }) {
@@ -266,6 +266,26 @@ enum ClusterCheck {
         }
         // The preconditions have the same finding as a warning.
         found += seen.notes.filter { $0.cause != "grant_inactive" }.map { Finding($0) }
+    }
+
+    /// A note for each canary or shadow, which a cancelled job may have left behind.
+    private static func unfinishedRollouts(_ doors: Endpoints) -> [Finding] {
+        // A node that does not respond has its own finding.
+        let listing: FunctionListing? = try? doors.call { client throws(ClientError) in
+            try client.functions()
+        }
+        return (listing?.activations ?? []).compactMap { row in
+            guard let trial = row.trial else { return nil }
+            return Finding(
+                kind: .note,
+                problem: "version \(trial.digest.prefix(12)) of \(row.name) runs as a "
+                    + "\(trial.kind) (\(trial.percent)%\(trial.regionWords))",
+                next: "unless a rollout is in progress, end it with "
+                    + "`quell fn \(trial.kind) \(row.name) "
+                    + (trial.kind == "shadow" ? "--percent 0`" : "0`"),
+                cause: "function_trial"
+            )
+        }
     }
 
     private static func readiness(_ node: NodeStatus) -> Finding {

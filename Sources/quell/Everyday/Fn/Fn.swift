@@ -1,6 +1,7 @@
 // `quell fn`: functions, from an empty folder to every node.
 //
 //     new ─► build ─► test ─► deploy ─► status, logs ─► rollback
+//                             deploy --compare: a shadow that is promoted or ended
 //                             deploy --canary, --shadow ─► promote
 //                             dev: the same on every save
 

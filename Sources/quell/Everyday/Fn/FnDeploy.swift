@@ -131,7 +131,7 @@ struct Deployment {
                 trial.kind == "shadow"
                     ? "; version \(trial.digest.prefix(12)) also runs on \(trial.percent)% of the "
                         + "requests as a shadow, whose results are discarded"
-                    : "; \(trial.percent)% of recipients go to the \(trial.kind) version "
+                    : "; \(trial.percent)% of the traffic goes to the \(trial.kind) version "
                         + "\(trial.digest.prefix(12))\(trial.regionWords)"
             }
             let version: String = digest == first ? "its built-in version" : "version \(digest)"
@@ -166,7 +166,7 @@ struct Deployer {
 
     init(_ doors: Endpoints) { self.doors = doors }
 
-    private var millis: Int64 { Int64((ProcessInfo.processInfo.systemUptime - started) * 1_000) }
+    var millis: Int64 { Int64((ProcessInfo.processInfo.systemUptime - started) * 1_000) }
 
     /// Publishes, waits, activates, probes.
     ///
@@ -375,12 +375,18 @@ struct FnDeploy: ParsableCommand {
             `quell fn shadow`. The first version of a function has nothing to run beside, so \
             deploy it without these flags, unless it is a rule, `preferences` or `unsubscribe`.
 
+            With --compare, the command runs the version as a shadow on all nodes, compares what \
+            both versions store and decide, and then promotes or ends it. Doing more needs a \
+            fixture; doing less, or changing over a fifth of the outcomes, needs --accept. Exit \
+            code 1: a difference has not passed. 75: calls or reports were missing.
+
             With --watch, the command runs a canary (10% unless --canary is given), and then \
             promotes or ends it. Exit code 1: the canary was unhealthy. 75: it had too few calls, \
             or a node did not report.
 
             EXAMPLE
               quell fn deploy greet --json
+              quell fn deploy greet --compare 5m
               quell fn deploy greet/.build/greet.qfn
               quell fn deploy greet --canary 10 --message "Shorter page"
               quell fn deploy greet --watch 5m --region eu
@@ -399,7 +405,7 @@ struct FnDeploy: ParsableCommand {
     var json: Bool = false
     @OptionGroup var options: DeployOptions
     @OptionGroup var note: VersionNote
-    @Option(name: .long, help: "Deploy as a canary that serves this percentage of recipients.")
+    @Option(name: .long, help: "Deploy as a canary that serves this percentage of the traffic.")
     var canary: Int?
     @Option(
         name: .long,
@@ -416,7 +422,7 @@ struct FnDeploy: ParsableCommand {
             """
     )
     var force: Bool = false
-    @OptionGroup var rollout: CanaryOptions
+    @OptionGroup var rollout: RolloutOptions
     @OptionGroup var grant: GrantOption
 
     private var isCanary: Bool { canary != nil || rollout.watch != nil }
@@ -429,12 +435,15 @@ struct FnDeploy: ParsableCommand {
             let names: String = PackedFunction.shippedNames.joined(separator: " or ")
             throw ValidationError("--shipped \(shipped): choose \(names)")
         }
+        if rollout.compare != nil, isCanary || rollout.region != nil {
+            throw ValidationError("--compare excludes --watch, --canary and --region")
+        }
         if canary != nil, shadow != nil { throw ValidationError("use --canary or --shadow") }
         if isCanary, shadow != nil { throw ValidationError("use --watch or --shadow") }
         if rollout.region != nil, !isCanary {
             throw ValidationError("--region needs --canary or --watch")
         }
-        if grant.keepGrant, isCanary || shadow != nil {
+        if grant.keepGrant, rollout.compare == nil, isCanary || shadow != nil {
             throw ValidationError(
                 "only the active version can have a grant; pass --keep-grant to `quell fn promote`"
             )
@@ -446,6 +455,7 @@ struct FnDeploy: ParsableCommand {
 
     func run() throws {
         let doors = try options.target.adminDoors()
+        let compares: Bool = rollout.compare != nil
         let packed: PackedFunction =
             if let shipped {
                 try .shipped(
@@ -456,20 +466,22 @@ struct FnDeploy: ParsableCommand {
                     deployerKey: try options.key()
                 )
             } else {
-                try FnFolder.parse(["--", folder ?? ""]).packed(options, note)
+                try FnFolder.parse(["--", folder ?? ""]).packed(options, note, isStrict: compares)
             }
-        let watch: CanaryWatch = CanaryWatch(
+        let watch: RolloutWatch = RolloutWatch(
             deployer: Deployer(doors),
             packed: packed,
             options: rollout,
             requiresSecrets: !force,
+            keepsGrant: grant.keepGrant,
             isJSON: json
         )
         if rollout.watch != nil { try watch.refuseGranted() }
+        if compares { try ShadowComparison(watch: watch).requirePromotable() }
         try DeployPreview(
             packed: packed,
-            isTrial: isCanary || shadow != nil,
-            isShadow: shadow != nil,
+            isTrial: isCanary || shadow != nil || compares,
+            isShadow: shadow != nil && !compares,
             isShipped: shipped != nil,
             isForced: force,
             keepsGrant: grant.keepGrant
@@ -480,7 +492,8 @@ struct FnDeploy: ParsableCommand {
             return DryRun.report(effect, isJSON: json)
         }
         if let duration = rollout.duration {
-            return try watch.run(percent: canary ?? 10, for: duration)
+            guard compares else { return try watch.runCanary(percent: canary ?? 10, for: duration) }
+            return try ShadowComparison(watch: watch).run(percent: shadow ?? 100, for: duration)
         }
         let trial =
             canary.map { (kind: FunctionTrial.canary, percent: $0) }
@@ -620,12 +633,18 @@ extension FnFolder {
     /// again, and signed only if nobody has.
     fileprivate func packed(
         _ options: DeployOptions,
-        _ note: VersionNote
+        _ note: VersionNote,
+        isStrict: Bool = false
     ) throws(Failure) -> PackedFunction {
         guard folder.hasSuffix(".qfn") else {
             let key = try options.key()
-            return try BuiltFunction(try project())
-                .proved(key, message: note.message, tenant: note.tenant, name: note.name)
+            return try BuiltFunction(try project()).proved(
+                key,
+                message: note.message,
+                tenant: note.tenant,
+                name: note.name,
+                isStrict: isStrict
+            )
         }
         var packed: PackedFunction
         do throws(NodeFailure) {
@@ -648,18 +667,21 @@ extension FnFolder {
 
 extension BuiltFunction {
     /// The signed artifact, once every fixture has passed.
+    ///
+    /// With `isStrict`, that includes a WebAssembly function's fixtures outside `smoke`.
     func proved(
         _ deployerKey: [UInt8],
         message: String? = nil,
         tenant: String? = nil,
         name: String? = nil,
-        reports: [FixtureReport]? = nil
+        reports: [FixtureReport]? = nil,
+        isStrict: Bool = false
     ) throws(Failure) -> PackedFunction {
         let all: [FixtureReport]
         if let reports { all = reports } else { all = try tried() }
         for report in all {
             guard let problem = problem(report) else { continue }
-            guard report.isRequired else {
+            guard report.isRequired || isStrict else {
                 note("\(project.folder)/\(report.name): \(problem); it is not a smoke request")
                 continue
             }

@@ -269,6 +269,7 @@ extension FnStatus {
                     + trial.regionWords
             )
         }
+        row.showComparison()
         if let reverted = row.reverted {
             print(
                 "\n\(row.name): version \(reverted.prefix(12)) was rolled back automatically",
@@ -372,14 +373,14 @@ struct FnLogs: ParsableCommand {
     }
 
     /// What one node has of the function's log.
-    private struct Log {
+    struct Log {
         let node: String
         let rows: [LogRow]
         let faults: [FaultRow]
     }
 
     /// The result of asking all nodes once.
-    private struct Round {
+    struct Round {
         /// By the node's name; for a cache node, by its ID.
         var logs: [String: Log] = [:]
         /// The members that have the function; nil if no node knows it.
@@ -388,6 +389,8 @@ struct FnLogs: ParsableCommand {
         var caches: Set<String> = []
         /// The nodes that some member has no report from, such as lost cache nodes.
         var unreported: Set<String> = []
+        /// The version that the voters have rolled back.
+        var reverted: String?
     }
 
     @Argument(help: "Name of the function.")
@@ -397,7 +400,8 @@ struct FnLogs: ParsableCommand {
     @OptionGroup var look: FnLook
 
     func run() throws {
-        var round: Round = try poll()
+        let doors: Endpoints = try look.target.adminDoors()
+        var round: Round = try FnLogs.poll(name, doors)
         guard !round.logs.isEmpty else {
             throw Failure(.unreachable, "no node can be reached; is one running?")
         }
@@ -451,7 +455,7 @@ struct FnLogs: ParsableCommand {
         }
         write(round.logs.values.flatMap(lines))
         for _ in Polling(every: .milliseconds(500)).dropFirst() {
-            round = try poll()
+            round = try FnLogs.poll(name, doors)
             var fresh: [Line] = []
             for (key, log) in round.logs {
                 let before: Log? = shown.updateValue(log, forKey: key)
@@ -478,8 +482,7 @@ struct FnLogs: ParsableCommand {
     }
 
     /// Asks each node that can be reached, and through them the other nodes.
-    private func poll() throws -> Round {
-        let doors = try look.target.adminDoors()
+    static func poll(_ name: String, _ doors: Endpoints) throws -> Round {
         var round: Round = Round()
         var caches: [String: CacheLogRow] = [:]
         var members: Set<String> = []
@@ -508,6 +511,7 @@ struct FnLogs: ParsableCommand {
                 faults: own?.faults ?? []
             )
             round.unreported.formUnion(listing.activations.first?.unreported ?? [])
+            round.reverted = listing.activations.first { $0.name == name }?.reverted
             let connected: [String] = versions.flatMap(\.caches).map(\.node)
             round.caches.formUnion(connected)
             // The node itself comes first, and may be a cache node.
@@ -563,6 +567,11 @@ struct FnLogs: ParsableCommand {
     /// One way in which calls fail, with function and line where this machine has built the
     /// version.
     private func words(_ fault: FaultRow) -> String {
+        let (plain, released): (String, String) = FnLogs.wordings(of: fault)
+        return look.json ? released : Terminal.words(plain, piped: released)
+    }
+
+    static func wordings(of fault: FaultRow) -> (plain: String, released: String) {
         let names = FaultNames(digest: fault.digest)
         let times = fault.count == 1 ? "once" : "\(fault.count) times"
         let what: String = fault.detail ?? FaultNames.words(fault.cause, fault.places, names)
@@ -570,7 +579,7 @@ struct FnLogs: ParsableCommand {
         let released: String = "fault \(what); \(times) in \(version); first by \(fault.request)"
         let plain: String =
             "failed \(times) in version \(version): \(what) (first request: \(fault.request))"
-        return look.json ? released : Terminal.words(plain, piped: released)
+        return (plain, released)
     }
 }
 

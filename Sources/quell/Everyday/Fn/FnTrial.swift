@@ -48,11 +48,12 @@ struct FnChange: ParsableArguments {
 struct FnCanary: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "canary",
-        abstract: "Set the percentage of recipients that a canary version serves.",
+        abstract: "Set the percentage of the traffic that a canary version serves.",
         discussion: """
-            Recipients on the canary stay on it as the percentage grows. If a canary call fails, \
-            the active version handles the same request. If a majority of voters finds the canary \
-            broken, they roll it back automatically.
+            A rule or page divides the traffic by recipient, and an http function by path, query \
+            and body. What is on the canary stays on it as the percentage grows. If a canary call \
+            fails, the active version handles the same request, unless the function can suppress. \
+            If a majority of voters finds the canary broken, they roll it back automatically.
 
             EXAMPLE
               quell fn canary greet 50
@@ -60,7 +61,7 @@ struct FnCanary: ParsableCommand {
     )
     @Argument(help: "Name of the function.")
     var name: String
-    @Argument(help: "Percentage of recipients; 0 stops the canary.")
+    @Argument(help: "Percentage of the traffic; 0 stops the canary.")
     var percent: Int
     @Option(
         name: .long,

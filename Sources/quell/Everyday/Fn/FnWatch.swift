@@ -1,4 +1,5 @@
 // `quell fn deploy --watch`: starts a canary, reads all nodes' results, and promotes or ends it.
+// `--compare` does the same with a shadow (FnCompare.swift).
 //
 // Each change names the canary's generation, so the command never promotes or ends the work of
 // another deploy. If the command dies, the canary stays until nodes report it as broken.
@@ -9,8 +10,18 @@ import CommandSupport
 import FunctionProjects
 import NodeConfig
 
-/// The flags of a regional or watched canary.
-struct CanaryOptions: ParsableArguments {
+/// The flags of a regional or watched canary, and of a comparison.
+struct RolloutOptions: ParsableArguments {
+    @Option(
+        name: .long,
+        help: "Run a shadow for this time, such as 5m, and promote it if it keeps the outcomes."
+    )
+    var compare: String?
+    @Option(
+        name: .long,
+        help: "Intended differences, as a refusal of --compare prints them: KIND,KIND@HASH."
+    )
+    var accept: Acceptance?
     @Option(name: .long, help: "Run the canary only on the nodes of this region.")
     var region: String?
     @Option(
@@ -18,25 +29,65 @@ struct CanaryOptions: ParsableArguments {
         help: "Run a canary for this time, such as 5m, and then promote or end it."
     )
     var watch: String?
-    @Option(name: .long, help: "Successful canary calls that --watch requires. (default: 20)")
+    @Option(name: .long, help: "Calls that --compare or --watch requires. (default: 5 and 20)")
     var minCalls: Int64?
 
-    var duration: Duration? { watch.flatMap(TimeSpan.init).map { .milliseconds($0.millis) } }
+    var duration: Duration? {
+        (watch ?? compare).flatMap(TimeSpan.init).map { .milliseconds($0.millis) }
+    }
 
     func validate() throws {
-        if let watch, !(Duration.seconds(1) ... .seconds(86_400)).contains(duration ?? .zero) {
-            throw ValidationError("--watch \(watch): use a duration from 1s to 24h")
+        if let time = watch ?? compare,
+            !(Duration.seconds(1) ... .seconds(86_400)).contains(duration ?? .zero)
+        {
+            let flag: String = watch == nil ? "--compare" : "--watch"
+            throw ValidationError("\(flag) \(time): use a duration from 1s to 24h")
         }
-        if let minCalls, watch == nil || minCalls < 1 {
-            throw ValidationError("--min-calls needs --watch, and a number of at least 1")
+        if let minCalls, duration == nil || minCalls < (compare == nil ? 1 : 0) {
+            throw ValidationError(
+                "--min-calls needs --watch, and a number of at least 1; with --compare, 0 is valid"
+            )
         }
+        if accept != nil, compare == nil { throw ValidationError("--accept needs --compare") }
     }
 }
 
-/// One watched rollout.
-struct CanaryWatch {
-    private enum Outcome {
+/// How a rollout ends.
+struct RolloutResult {
+    enum Outcome {
         case promoted, unhealthy, inconclusive
+    }
+
+    static let overtaken: RolloutResult = RolloutResult(
+        .inconclusive,
+        "another command changed the function"
+    )
+
+    let outcome: Outcome
+    var reason: String
+    /// The value of `--accept` that would pass the refusal.
+    var acceptance: String?
+    /// The version may do less than the active one, so the promotion needs `force`.
+    var permitsLoss: Bool = false
+
+    init(_ outcome: Outcome, _ reason: String) {
+        self.outcome = outcome
+        self.reason = reason
+    }
+}
+
+/// One rollout that the command follows to its end.
+struct RolloutWatch {
+    /// One reading of the running canary or shadow.
+    struct Poll {
+        /// The node that was queried.
+        let node: String
+        let row: ActivationRow
+        let results: ResponseRow
+        /// The time from the planned end to the query; negative before the end.
+        let overtime: Duration
+        /// The wait for the last reports is over.
+        let isLast: Bool
     }
 
     /// How long the last reports may take: twice the time in which a silent node is disconnected.
@@ -44,8 +95,9 @@ struct CanaryWatch {
 
     let deployer: Deployer
     let packed: PackedFunction
-    let options: CanaryOptions
+    let options: RolloutOptions
     let requiresSecrets: Bool
+    let keepsGrant: Bool
     let isJSON: Bool
 
     /// Throws for a function whose requests reach no canary.
@@ -54,15 +106,12 @@ struct CanaryWatch {
         throw Failure(
             .usage,
             "\(packed.name) has a grant, and the platform's events reach no canary; an admin can "
-                + "deploy it with --keep-grant in place of --watch"
+                + "deploy it with --keep-grant in place of --watch, and add --compare"
         )
     }
 
-    func run(percent: Int, for duration: Duration) throws(Failure) {
-        guard try activation()?.digest != packed.digest else {
-            return report(try deployer.deploy(packed), .promoted, "it was already active")
-        }
-        _ = try deployer.upload(packed)
+    func runCanary(percent: Int, for duration: Duration) throws(Failure) {
+        guard try upload() else { return }
         let started: ActivatedFunction = try deployer.doors.call { client throws(ClientError) in
             try client.startCanary(
                 packed.name,
@@ -76,38 +125,102 @@ struct CanaryWatch {
             "watching version \(packed.digest.prefix(12)) of \(packed.name) as a canary "
                 + "(\(percent)%\(started.trial?.regionWords ?? "")) for \(options.watch ?? "")"
         )
-        var (outcome, reason): (Outcome, String) = watch(started.generation, for: duration)
-        let guarded: ActivationOptions = ActivationOptions(
+        try conclude(started.generation, follow(started.generation, for: duration, judge: judge))
+    }
+
+    private func judge(_ poll: Poll) -> RolloutResult? {
+        let results: ResponseRow = poll.results
+        let summary: String = results.text("summary")
+        let missing: [String] = results.texts("missing")
+        for node in missing where poll.row.unreported.contains(node) {
+            Terminal.noteOnce("warning: \(node) does not report, which prevents the promotion")
+        }
+        guard missing.isEmpty, .milliseconds(results.number("oldest_report_ms")) < poll.overtime
+        else {
+            let doubt: String =
+                missing.isEmpty
+                ? "the last reports did not arrive"
+                : "these nodes did not run it or did not report: " + missing.joined(separator: ", ")
+            return poll.isLast ? RolloutResult(.inconclusive, doubt) : nil
+        }
+        let errors: Int64 = max(results.number("failed"), results.number("responses_5xx"))
+        let needed: Int64 = max(options.minCalls ?? 20, errors)
+        guard results.number("calls") - errors >= needed else {
+            let lack: String = "too few calls succeeded (\(needed) needed): \(summary)"
+            return RolloutResult(.inconclusive, lack)
+        }
+        return RolloutResult(.promoted, summary)
+    }
+
+    /// Uploads the version; returns false after reporting one that is active already.
+    func upload() throws(Failure) -> Bool {
+        guard try activation()?.digest != packed.digest else {
+            let done: Deployment = try deployer.deploy(
+                packed,
+                options: .init(keepsGrant: keepsGrant)
+            )
+            report(done, RolloutResult(.promoted, "it was already active"))
+            return false
+        }
+        _ = try deployer.upload(packed)
+        return true
+    }
+
+    /// The options of an activation that must follow this generation.
+    func guarded(_ generation: Int64) -> ActivationOptions {
+        ActivationOptions(
             requiresSecrets: requiresSecrets,
-            generation: started.generation
+            keepsGrant: keepsGrant,
+            generation: generation
         )
-        if outcome == .promoted {
+    }
+
+    /// Promotes or ends the canary or shadow, and reports that.
+    func conclude(_ generation: Int64, _ judged: RolloutResult) throws(Failure) {
+        var result: RolloutResult = judged
+        if judged.outcome == .promoted {
             do {
+                // `force` also waives errors, which `follow` has checked in its last reading.
                 let done: Deployment = try deployer.change { client throws(ClientError) in
-                    try client.promoteFunction(packed.name, isForced: false, guarded)
+                    try client.promoteFunction(
+                        packed.name,
+                        isForced: judged.permitsLoss,
+                        guarded(generation)
+                    )
                 }
-                return report(done, outcome, reason)
+                return report(done, result)
             } catch {
                 // Only a refusal proves that the version was not promoted.
                 guard error.code == .usage else {
                     throw unconfirmed("the promotion is not confirmed (\(error.description))")
                 }
                 let isBad: Bool = try activation().map { isUnhealthy($0, isOver: true) } ?? false
-                (outcome, reason) = (isBad ? .unhealthy : .inconclusive, error.description)
+                result = RolloutResult(isBad ? .unhealthy : .inconclusive, error.description)
             }
         }
-        let row: ActivationRow = try end(started.generation, because: reason)
-        if row.reverted == packed.digest, outcome != .unhealthy {
-            (outcome, reason) = (.unhealthy, "nodes reported " + row.votes.joined(separator: "; "))
+        let row: ActivationRow = try end(generation, because: result.reason)
+        if row.reverted == packed.digest, result.outcome != .unhealthy {
+            let votes: String = row.votes.joined(separator: "; ")
+            result = RolloutResult(.unhealthy, "nodes reported " + votes)
         } else if [row.digest, row.trial?.digest].contains(packed.digest) {
-            reason += "; the version still runs, as another command has requested"
+            result.reason += "; the version still runs, as another command has requested"
         }
-        report(try deployer.proved(row.activated), outcome, reason)
+        report(try deployer.proved(row.activated), result)
     }
 
-    private func activation() throws(Failure) -> ActivationRow? {
+    /// Reports a version that was refused before it ran.
+    func refuse(_ result: RolloutResult) throws(Failure) {
+        let unchanged: ActivatedFunction =
+            try activation()?.activated ?? ActivatedFunction(neverActivated: packed.name)
+        report(Deployment(activated: unchanged, places: [], millis: deployer.millis), result)
+    }
+
+    func activation() throws(Failure) -> ActivationRow? {
+        try listing().activations.first { $0.name == packed.name }
+    }
+
+    private func listing() throws(Failure) -> FunctionListing {
         try deployer.doors.call { client throws(ClientError) in try client.functions() }
-            .activations.first { $0.name == packed.name }
     }
 
     private func isUnhealthy(_ row: ActivationRow, isOver: Bool) -> Bool {
@@ -120,49 +233,49 @@ struct CanaryWatch {
         Failure(.unreachable, "\(problem); see `quell fn status \(packed.name)`")
     }
 
-    private func watch(_ generation: Int64, for duration: Duration) -> (Outcome, String) {
-        var doubt: String = "the cluster returned no results"
-        for round in Polling(for: duration + CanaryWatch.reportWait, every: .milliseconds(500)) {
-            let overtime: Duration = round.elapsed - duration
+    /// Reads the nodes' results until `judge` returns one, or the version has too many errors.
+    func follow(
+        _ generation: Int64,
+        for duration: Duration,
+        isInterrupted: () -> Bool = { false },
+        judge: (Poll) -> RolloutResult?
+    ) -> RolloutResult {
+        for round in Polling(for: duration + RolloutWatch.reportWait, every: .milliseconds(500)) {
+            let (overtime, isLast): (Duration, Bool) = (round.elapsed - duration, round.isLate)
+            let found: FunctionListing? = try? listing()
+            if isInterrupted() {
+                return RolloutResult(.inconclusive, "the command was interrupted")
+            }
             // A node that restarts must not end the rollout.
-            guard let row = try? activation(), row.generation >= generation else { continue }
+            guard let found, let row = found.activations.first(where: { $0.name == packed.name }),
+                row.generation >= generation
+            else { continue }
             guard row.generation == generation, row.trial?.digest == packed.digest,
-                row.granted == nil, let results = row.results
-            else { return (.inconclusive, "another command changed the function") }
-            let summary: String = results.text("summary")
-            if isUnhealthy(row, isOver: overtime >= .zero) { return (.unhealthy, summary) }
-            let missing: [String] = results.texts("missing")
-            for node in missing where row.unreported.contains(node) {
-                Terminal.noteOnce("warning: \(node) does not report, which prevents the promotion")
+                row.granted == nil || keepsGrant, let results = row.results
+            else { return .overtaken }
+            let judged: RolloutResult? = judge(
+                Poll(
+                    node: found.node,
+                    row: row,
+                    results: results,
+                    overtime: overtime,
+                    isLast: isLast
+                )
+            )
+            if judged?.outcome != .unhealthy, isUnhealthy(row, isOver: overtime >= .zero) {
+                return RolloutResult(.unhealthy, results.text("summary"))
             }
-            guard missing.isEmpty, .milliseconds(results.number("oldest_report_ms")) < overtime
-            else {
-                doubt =
-                    missing.isEmpty
-                    ? "the last reports did not arrive"
-                    : "these nodes did not run it or did not report: "
-                        + missing.joined(separator: ", ")
-                continue
-            }
-            let errors: Int64 = max(results.number("failed"), results.number("responses_5xx"))
-            let needed: Int64 = max(options.minCalls ?? 20, errors)
-            guard results.number("calls") - errors >= needed else {
-                return (.inconclusive, "too few calls succeeded (\(needed) needed): \(summary)")
-            }
-            return (.promoted, summary)
+            if let judged { return judged }
         }
-        return (.inconclusive, doubt)
+        return RolloutResult(.inconclusive, "the cluster returned no results")
     }
 
-    /// Ends the canary unless the voters or another command have, and returns what runs then.
+    /// Ends the canary or shadow unless the voters or another command have; returns what runs then.
     private func end(_ generation: Int64, because reason: String) throws(Failure) -> ActivationRow {
         var last: String = "no node confirmed the end"
         for _ in Polling(for: .seconds(30), every: .milliseconds(250)) {
             do {
-                let listing: FunctionListing = try deployer.doors.call {
-                    client throws(ClientError) in
-                    try client.functions()
-                }
+                let listing: FunctionListing = try self.listing()
                 let row: ActivationRow? = listing.activations.first { $0.name == packed.name }
                 if let row, row.generation > generation {
                     // A node that is cut off lists its own write, but does not switch to it.
@@ -174,20 +287,32 @@ struct CanaryWatch {
                 }
             } catch { last = error.description }
         }
-        throw unconfirmed("\(reason); the canary may still run (\(last))")
+        let kind: String = options.compare == nil ? "canary" : "shadow"
+        throw unconfirmed("\(reason); the \(kind) may still run (\(last))")
     }
 
-    private func report(_ deployment: Deployment, _ outcome: Outcome, _ reason: String) {
+    func report(_ deployment: Deployment, _ result: RolloutResult) {
         var done: Deployment = deployment
-        done.verdict = [("outcome", .text("\(outcome)")), ("reason", .text(reason))]
-        let result: String = "version \(packed.digest.prefix(12)) of \(packed.name): \(reason)"
-        guard outcome != .promoted else {
-            note("promoted \(result)")
+        done.verdict = [("outcome", .text("\(result.outcome)")), ("reason", .text(result.reason))]
+        if let option = result.acceptance { done.verdict.append(("accept", .text(option))) }
+        let words: String =
+            "version \(packed.digest.prefix(12)) of \(packed.name): \(result.reason)"
+        guard result.outcome != .promoted else {
+            note("promoted \(words)")
             return done.report(isJSON: isJSON)
         }
-        let (code, verb): (FailureCode, String) =
-            outcome == .unhealthy ? (.no, "logs") : (.passing, "status")
-        let text: String = "did not promote \(result); see `quell fn \(verb) \(packed.name)`"
-        done.report(isJSON: isJSON, failure: (code, text))
+        var text: String = "did not promote \(words)"
+        if let active = done.activated.digest, active != packed.digest, done.activated.trial == nil
+        {
+            text =
+                "warning: version \(active.prefix(12)) is still active, so a rollback would now "
+                + "remove that version, and not the refused one\n" + text
+        }
+        let isUnhealthy: Bool = result.outcome == .unhealthy
+        // A comparison has printed its findings, and `fn status` no longer has them.
+        if options.compare == nil || isUnhealthy && result.acceptance == nil {
+            text += "; see `quell fn \(isUnhealthy ? "logs" : "status") \(packed.name)`"
+        }
+        done.report(isJSON: isJSON, failure: (isUnhealthy ? .no : .passing, text))
     }
 }
