@@ -298,8 +298,8 @@ extension Core {
         case .close(let donor, let set):
             pulling.closed(from: donor, at: nextLocalSequence)
             persist(.note(.holds(set)), isShown: false, into: &effects)
-        case .more(let donor, let rest):
-            let more: HeldSet = rest.subtracting(arrived)
+        case .more(let donor, let remaining):
+            let more: HeldSet = remaining.subtracting(arrived)
             guard !more.isEmpty, spread.peer(donor) != nil else { return }
             pull(more, from: donor, now: now, into: &effects)
         }
@@ -313,7 +313,7 @@ extension Core {
     ) {
         guard let entries = pulling.take(page, from: node) else { return }
         guard pending.count + entries.count <= bounds.pendingChangesCount else {
-            return pulling.abandon()
+            return pulling.abandon(from: node)
         }
         for entry in entries {
             switch entry {

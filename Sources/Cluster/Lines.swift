@@ -28,7 +28,16 @@ public struct Lines: Sendable {
     /// The nanoseconds to add to a deadline for a response of this peer.
     func lagNanos(of peer: NodeID) -> UInt64 { lines[peer]?.lagNanos ?? 0 }
 
+    /// Whether a peer is in another region, and over twice as far away as another peer.
+    func isDistant(_ peer: NodeID, beside other: NodeID) -> Bool {
+        guard let nanos: UInt64 = lines[peer]?.roundTripNanos else { return false }
+        return nanos / 2 >= Limits.localRoundTripNanos && isNearer(other, than: peer)
+    }
+
     /// Whether a peer is so much nearer than another that it is not behind the same slow line.
+    ///
+    /// Short round trips do not reveal which peer is behind the line, so each of those peers counts
+    /// as nearer: a page that comes twice costs less than a lost lease.
     func isNearer(_ peer: NodeID, than other: NodeID) -> Bool {
         guard peer != other, let nanos: UInt64 = lines[peer]?.roundTripNanos else { return false }
         let otherNanos: UInt64 = lines[other]?.roundTripNanos ?? .max

@@ -261,13 +261,13 @@ private struct Trio {
         #expect(again.failure == .incomplete && again.nanoseconds == 0, "it waits for them once")
     }
 
-    @Test("a comparison waits longer for writes that a slow line delays", arguments: [0, 5])
+    @Test("a comparison waits longer for writes that a slow line delays", arguments: [0, 5, 8])
     func slowLine(lagSeconds: UInt64) throws {
         var trio = Trio()
         trio.apply(Write(101, at: 2), at: 1)
         let lagNanos = lagSeconds * 1_000_000_000
         trio.lines.measured(NodeID(raw: 2), lagNanos: lagNanos, roundTripNanos: nil)
-        let arrival = trio.now + 6_000_000_000
+        let arrival = trio.now + (lagSeconds == 8 ? 10_500_000_000 : 6_000_000_000)
         trio.atTick = { if $0.now == arrival { $0.apply(Write(101, at: 2), at: 0) } }
         #expect(try trio.run().isEqual == (lagSeconds > 0))
     }

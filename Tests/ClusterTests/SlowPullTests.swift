@@ -169,6 +169,33 @@ private struct Puller {
         #expect(other.asked.last?.wanted == writes(1...1, of: 8))
     }
 
+    @Test("a nearby peer takes over from a distant donor whose pages are not slow")
+    func distantDonor() throws {
+        var node = Puller()
+        node.offer(writes(1...3), by: 2)
+        node.wait(millis: 500)
+        node.offer(writes(1...3), by: 3)
+        node.offer(writes(1...3), by: 4)
+        try node.page(1, from: 2)
+        node.commit()
+        #expect(node.core.held == writes(1...1))
+        node.offer(writes(1...3), by: 2)
+        #expect(node.asked.map(\.node) == [2, 4])
+    }
+
+    @Test("a page for which the log has no room ends only its own pull")
+    func noRoom() throws {
+        var node = Puller()
+        node.offer(writes(1...3), by: 2)
+        node.wait(millis: 2_000)
+        node.offer(writes(2...3), by: 4)
+        try node.page(1, from: 2)
+        node.core.bounds.pendingChangesCount = 1
+        try node.page(2, from: 4)
+        node.commit()
+        #expect(node.core.held == writes(1...1))
+    }
+
     @Test("an overtaken donor pauses until its writes stop arriving, and repair with it waits")
     func overtaken() throws {
         var node = Puller()

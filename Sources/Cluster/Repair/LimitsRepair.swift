@@ -52,8 +52,8 @@ extension Limits {
     public static let repairUntakenCount = repairWindowCount + repairLookUpsCount
     /// Nanoseconds to wait for a node to report its held set: as long as a write waits for a voter.
     public static let repairCutNanos: UInt64 = acknowledgeDeadlineNanos
-    /// The most nanoseconds that lag adds to that wait. With `repairCatchUpNanos`, a third of the
-    /// silence after which the peer gives up remains for the checkpoint.
+    /// The most nanoseconds that lag adds to that wait. A cut then takes at most 2 + 8 + 10 s,
+    /// which leaves 10 s for the checkpoint before the peer gives up.
     static let repairCutLagNanos: UInt64 = 8_000_000_000
     /// Nanoseconds in which some write of a cut must arrive: a pull may expire and be repeated.
     public static let repairStallNanos: UInt64 = pageDeadlineNanos + 1_000_000_000

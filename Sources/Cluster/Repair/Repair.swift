@@ -104,7 +104,7 @@ public struct Repair: Sendable {
             }
         case .received(let id, .unconfirmed(let consents)): drop(consents, of: id, &effects)
         case .received(let id, .open(let state)):
-            let hash: UInt64? = context.comparisonHash(with: id.peer)
+            let hash: UInt64? = context.ordersHashUnlessBusy(with: id.peer)
             opened(id, state, ordersHash: hash, now: now, &effects)
         case .received(let id, let message): received(id, message, now: now, &effects)
         case .found(let id, let found, let gaps):
@@ -192,7 +192,7 @@ public struct Repair: Sendable {
             now: now,
             bugs: bugs
         )
-        session.ordersHash = context.comparisonHash(with: peer)
+        session.ordersHash = context.ordersHashUnlessBusy(with: peer)
         if session.ordersHash == nil { session.postpone(&effects) }
         sessions.append(session)
         run?.id = id
@@ -327,7 +327,7 @@ public struct Repair: Sendable {
         _ effects: inout [RepairEffect]
     ) {
         for at in sessions.indices where sessions[at].phase != .ended {
-            let hash: UInt64? = context.comparisonHash(with: sessions[at].id.peer)
+            let hash: UInt64? = context.ordersHashUnlessBusy(with: sessions[at].id.peer)
             if sessions[at].ordersHash != hash { sessions[at].postpone(&effects) }
         }
         settleEnded(now, &effects)

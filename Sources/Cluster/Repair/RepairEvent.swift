@@ -55,7 +55,7 @@ public enum RepairFailure: UInt8, Sendable {
         switch self {
         case .unreachable: "not reached"
         case .silent: "did not answer in time"
-        case .notReady: "still verifying its records or catching up; try again in a moment"
+        case .notReady: "still verifying its records; try again in a moment"
         case .busy: "busy with other comparisons; try again in a moment"
         case .incomplete: "the comparison is incomplete"
         case .storage: "data could not be read or written; check both nodes' disks"

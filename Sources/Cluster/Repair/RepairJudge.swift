@@ -49,8 +49,8 @@ public struct RepairContext: Sendable {
         self.usesCuts = usesCuts
     }
 
-    /// `ordersHash`, or nil while comparisons with this peer must wait.
-    func comparisonHash(with peer: NodeID) -> UInt64? {
+    /// Nil, which postpones a comparison, during a purge or while pulls need this peer's line.
+    func ordersHashUnlessBusy(with peer: NodeID) -> UInt64? {
         peersOnSlowLines.contains(peer) ? nil : ordersHash
     }
 
@@ -166,8 +166,11 @@ struct RepairJudge: Sendable {
             cut.removeAll { $0.held.isEmpty || bugs.has(.cutNotAwaited) }
             let count = cut.reduce(UInt64(0)) { $0 &+ $1.held.count }
             if count < progress.count { progress = (count, now) }
-            let stallNanos: UInt64 = Limits.repairStallNanos + context.lagNanos(of: cut.map(\.node))
-            let isLate = deadline.hasPassed(at: now) || now >= progress.at + stallNanos
+            let lagNanos: UInt64 = context.lagNanos(of: cut.map(\.node))
+            // Counted from the question, so that lag extends the two waits only once.
+            let extendedEnd: RunningTime = askedAt + (Limits.repairCatchUpNanos + lagNanos)
+            let isStalled: Bool = now >= progress.at + (Limits.repairStallNanos + lagNanos)
+            let isLate: Bool = isStalled || deadline.hasPassed(at: now) && now >= extendedEnd
             if !cut.allSatisfy({ cuts.overdue.isSuperset(of: $0.held) }) {
                 guard isLate else { return }
                 cuts.overdue = cut.reduce(into: HeldSet()) { $0.formUnion($1.held) }

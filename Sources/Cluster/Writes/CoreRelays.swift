@@ -92,7 +92,7 @@ extension Core {
             case .prune(let node): effects.append(.send(to: node, .relay(.prune)))
             case .graft(let node, let set):
                 effects.append(.send(to: node, .relay(.graft)))
-                // One pull at a time: what waits is asked for again, of the next announcer.
+                // If another pull comes first, the next announcer is asked for these writes.
                 offered(set, by: node, now: now, into: &effects)
             }
         }

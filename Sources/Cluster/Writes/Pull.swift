@@ -29,12 +29,12 @@ struct Pull: Sendable {
     var phase: Phase = .due
     private(set) var wanted: HeldSet
     /// What the donor has beyond this pull; the next pull continues with it.
-    var rest: HeldSet
+    var remaining: HeldSet
     /// The position at which the previous page ended.
     private(set) var after: Dot?
     /// How long the line has delayed a page; nil unless that was `Limits.slowPageNanos` or more.
     var slowNanos: UInt64?
-    /// Whether another peer offered the page's writes while the slow line was still carrying them.
+    /// Whether another peer offered the page's writes while the line was still carrying them.
     var isOvertaken: Bool = false
 
     /// Begins with at most `writesCount` of the writes that the donor has and this node lacks.
@@ -42,7 +42,7 @@ struct Pull: Sendable {
         self.donor = donor
         self.number = number
         wanted = missing.prefix(intervals: Limits.pullIntervalsCount, writes: writesCount)
-        rest = missing.subtracting(wanted)
+        remaining = missing.subtracting(wanted)
     }
 
     var isSlow: Bool { slowNanos != nil }
@@ -50,7 +50,7 @@ struct Pull: Sendable {
     /// All writes that this node expects from the donor.
     var expected: HeldSet {
         var all: HeldSet = wanted
-        all.formUnion(rest)
+        all.formUnion(remaining)
         return all
     }
 
@@ -70,7 +70,7 @@ struct Pull: Sendable {
         return after.map { $0 < reached } ?? true
     }
 
-    /// Makes the latest page the last, and moves the writes beyond it to `rest`.
+    /// Makes the latest page the last, and moves the writes beyond it to `remaining`.
     ///
     /// - Returns: false, without a change, if the pages so far have delivered no write.
     mutating func endAtPosition(bugs: SeededBugs) -> Bool {
@@ -84,7 +84,7 @@ struct Pull: Sendable {
         let delivered: HeldSet =
             bugs.has(.interruptedPullHoldsAll) ? wanted : wanted.prefix(through: after)
         guard !delivered.isEmpty else { return false }
-        rest.formUnion(wanted.subtracting(delivered))
+        remaining.formUnion(wanted.subtracting(delivered))
         wanted = delivered
         phase = .storing(through: through, isLast: true)
         return true

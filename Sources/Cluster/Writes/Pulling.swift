@@ -1,10 +1,10 @@
 // Pulling: which donors are asked for the writes that this node lacks, and when.
 //
-// A node runs one pull at a time (Pull.swift). A page is asked for when the bytes that came before
-// it are paid for: a node that takes in a million marks leaves the line, and its donor's time, to
-// those who opt out meanwhile. If a page is not there in time (Lines.swift), the donor is passed
-// over for a while. A refused record ends every pull; what they brought stays, and counts for
-// nothing.
+// A node usually runs one pull (Pull.swift), and at most `Limits.pullsCount`. A page is asked for
+// when the bytes that came before it are paid for: a node that takes in a million marks leaves the
+// line, and its donor's time, to those who opt out meanwhile. If a page is not there in time
+// (Lines.swift), the donor is passed over for a while. A refused record ends every pull; what they
+// brought stays, and counts for nothing.
 //
 // A pull whose page the line delays is *slow*. It ends after that page, so that its writes count at
 // once, and it does not keep other donors waiting:
@@ -12,6 +12,8 @@
 //     a nearer peer is asked for anything, because a lease may depend on it
 //     any other peer is asked for the writes of other origins, so the line carries nothing twice
 //     a peer that offers the delayed writes overtakes the donor (SlowDonors.swift)
+//
+// A pull from a distant donor does not keep a nearer peer waiting either, even if it is not slow.
 
 import Suppression
 
@@ -65,9 +67,10 @@ struct Pulling: Sendable {
         lines: Lines,
         now: RunningTime
     ) -> HeldSet {
-        guard pulls.allSatisfy({ $0.isSlow && $0.donor != peer }),
-            peer != avoided || now >= avoidedUntil
-        else { return HeldSet() }
+        let mayAsk: Bool = pulls.allSatisfy { pull in
+            pull.donor != peer && (pull.isSlow || lines.isDistant(pull.donor, beside: peer))
+        }
+        guard mayAsk, peer != avoided || now >= avoidedUntil else { return HeldSet() }
         let usable: HeldSet = slowDonors.paused(at: peer).map(offer.withoutOrigins(of:)) ?? offer
         var chosen: HeldSet = usable
         for at in pulls.indices {
@@ -137,7 +140,7 @@ struct Pulling: Sendable {
     mutating func stored(from donor: NodeID, through sequence: UInt64, isLast: Bool) {
         guard let at: Int = index(of: donor) else { return }
         pulls[at].phase = .storing(through: sequence, isLast: isLast)
-        if pulls[at].isSlow { _ = pulls[at].endAtPosition(bugs: bugs) }
+        if pulls[at].isSlow || pulls[at].isOvertaken { _ = pulls[at].endAtPosition(bugs: bugs) }
     }
 
     /// The record that closes the pull from a donor is on its way to the log.
@@ -196,7 +199,7 @@ struct Pulling: Sendable {
     private mutating func finish(_ pull: Pull, now: RunningTime) -> Step {
         writesLimit = min(2 * writesLimit, Limits.pullDotsCount)
         if pull.isSlow { slowDonors.finished(pull, now: now) }
-        return pull.isOvertaken ? .rest : .more(pull.donor, pull.rest)
+        return pull.isOvertaken ? .rest : .more(pull.donor, pull.remaining)
     }
 
     /// Ends a pull whose next page will not come. The pages that came are kept.
@@ -209,7 +212,7 @@ struct Pulling: Sendable {
         slowDonors.resumeAll()
         pulls[at].isOvertaken = false
         if !bugs.has(.slowPageDiscarded), pulls[at].endAtPosition(bugs: bugs) {
-            pulls[at].rest = HeldSet()
+            pulls[at].remaining = HeldSet()
         } else {
             pulls.remove(at: at)
         }
@@ -217,6 +220,9 @@ struct Pulling: Sendable {
 
     /// Ends all pulls; what they brought stays and counts for nothing.
     mutating func abandon() { pulls = [] }
+
+    /// Ends one pull in the same way, because the log has no room for its page.
+    mutating func abandon(from donor: NodeID) { pulls.removeAll { $0.donor == donor } }
 
     /// A link went down.
     mutating func unlinked(_ peer: NodeID) {

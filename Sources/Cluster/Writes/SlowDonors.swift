@@ -39,7 +39,7 @@ struct SlowDonors: Sendable {
         let pageNanos: UInt64 = pull.isOvertaken ? pull.slowNanos ?? 0 : 0
         donors[at].pauseNanos = Limits.pausedPagesCount * pageNanos
         donors[at].advancedAt = now
-        if !pull.rest.isEmpty { donors[at].hasBacklog = true }
+        if !pull.remaining.isEmpty { donors[at].hasBacklog = true }
     }
 
     /// Forgets the donors whose writes have all arrived, or have stopped arriving.
