@@ -26,7 +26,7 @@ public struct HTTPAnswer {
         case wrongNode
     }
 
-    /// Set with the status 503, and by routes that know more.
+    /// Set by `start` for the status 503, and by a route that returns `unknown` or `cache_node`.
     public var failure: Failure?
 
     private var output: [UInt8]

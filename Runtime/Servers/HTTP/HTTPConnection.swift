@@ -31,7 +31,7 @@ final class HTTPConnection: Connection {
     /// When the server accepted the connection, in its loop's running time.
     let acceptedNanos: UInt64
     /// The connection ends once every request that has arrived has its response.
-    var isShedding: Bool = false
+    var closesWhenIdle: Bool = false
     /// When a head must be whole, or silence ends, in the server's milliseconds.
     private var deadline: UInt64
     /// Silence on a connection is over sooner while its server fills.
@@ -87,7 +87,7 @@ final class HTTPConnection: Connection {
         var answer = startAnswer(closes: isLast)
         write(&answer)
         precondition(answer.isComplete, "complete() must complete the answer")
-        if !isLast { isLast = sheds(with: &answer) }
+        if !isLast { isLast = closesToRebalance(with: &answer) }
         output = answer.finish()
         recordResponse()
         endExchange(isLast: isLast)
@@ -220,7 +220,7 @@ final class HTTPConnection: Connection {
                 into: &answer
             )
         swap(&bytes, &input)
-        if disposition == .answered, !isLast { isLast = sheds(with: &answer) }
+        if disposition == .answered, !isLast { isLast = closesToRebalance(with: &answer) }
         keep(answer, disposition)
         if disposition == .answered { endExchange(isLast: isLast) }
     }

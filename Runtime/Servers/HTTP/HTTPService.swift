@@ -140,7 +140,7 @@ extension HTTPService {
     /// The service does not examine parameters.
     public func takeUnknownParameters() -> String? { nil }
 
-    /// No load balancer is in front of the service.
+    /// The service never sends a client back to a load balancer.
     public var isUnready: Bool { false }
 }
 

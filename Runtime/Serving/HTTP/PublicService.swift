@@ -248,7 +248,12 @@ final class PublicService: HTTPService {
 
     func takeUnknownParameters() -> String? { unknownParameters.take() }
 
-    var isUnready: Bool { worker.unready(worker.readiness) != nil || !worker.writability.isReady }
+    /// Overload does not count: every node stores each write, and new connections add to the load.
+    var isUnready: Bool {
+        let unwritable: Unready? = worker.writability.unready
+        return worker.unready(worker.readiness) != nil
+            || unwritable != nil && unwritable != .shedding
+    }
 
     func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String {
         if let challenges, ChallengeService.matches(head, bytes) {
@@ -544,7 +549,7 @@ final class PublicService: HTTPService {
 
     private func ready(_ call: Call, into answer: inout HTTPAnswer) {
         guard call.parameter("for") != Array("stop".utf8) else {
-            return answer.mayStop(false, because: "only the admin and metrics listeners can tell")
+            return answer.mayStop(false, because: "send this request to the admin listener")
         }
         let forOptOuts = call.parameter("for") == Array("unsubscribe".utf8)
         let now: Instant = worker.now()

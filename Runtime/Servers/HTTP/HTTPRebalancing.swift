@@ -9,7 +9,7 @@ internal import Wire
 extension Limits {
     /// The age from which a connection is closed for this reason: when no node can serve, each
     /// client makes at most one more TLS handshake a second.
-    static let sheddingAgeNanos: UInt64 = 1_000_000_000
+    static let rebalanceAgeNanos: UInt64 = 1_000_000_000
 }
 
 extension HTTPConnection {
@@ -17,13 +17,13 @@ extension HTTPConnection {
     ///
     /// If further requests have arrived, the response to the last of them gets the header.
     /// - Returns: whether the connection ends with this response.
-    func sheds(with answer: inout HTTPAnswer) -> Bool {
-        if let failure: HTTPAnswer.Failure = answer.failure, !isShedding {
-            isShedding =
+    func closesToRebalance(with answer: inout HTTPAnswer) -> Bool {
+        if let failure: HTTPAnswer.Failure = answer.failure, !closesWhenIdle {
+            closesWhenIdle =
                 (failure == .wrongNode || server.service.isUnready)
-                && server.loop.clock.nanoseconds() >= acceptedNanos + Limits.sheddingAgeNanos
+                && server.loop.clock.nanoseconds() >= acceptedNanos + Limits.rebalanceAgeNanos
         }
-        guard isShedding, framing.cursor == input.count, !stream.hasUnreadBytes else {
+        guard closesWhenIdle, framing.cursor == input.count, !stream.hasUnreadBytes else {
             return false
         }
         answer.announceClose()
