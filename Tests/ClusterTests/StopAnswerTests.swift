@@ -6,10 +6,7 @@ import Testing
 @testable import Cluster
 
 @Suite struct StopAnswerTests {
-    /// The answer of voter `own`, counted from 0. Each voter is one letter of `states`:
-    ///
-    ///     s  serving     w  waiting        r  released     o  drained, of an earlier release
-    ///     x  down        i  does not vote  ?  suspected    n  has sent no report
+    /// The answer of voter `own`; see `health`.
     private func answer(
         _ states: String,
         of own: Int = 0,
@@ -17,6 +14,22 @@ import Testing
         cut: [Set<Int>] = [],
         drainedNanos: UInt64 = Cluster.Limits.drainNoticeNanos
     ) -> StopAnswer {
+        health(states, of: own, zones: zones, cut: cut)
+            .stopAnswer(for: NodeID(raw: UInt64(own + 1)), drainedNanos: drainedNanos)
+    }
+
+    /// What voter `own`, counted from 0, knows. Each voter is one letter of `states`:
+    ///
+    ///     s  serving    d  drained          w  waiting      r  told that it may stop
+    ///     x  down       i  does not vote    ?  suspected    n  has sent no report
+    ///     o  drained, of an earlier release
+    private func health(
+        _ states: String,
+        of own: Int = 0,
+        zones: String = "abcde",
+        cut: [Set<Int>] = []
+    ) -> ClusterHealth {
+        let drains: [Character: DrainState] = ["d": .drained, "w": .waiting, "r": .mayStop]
         let letters: [Character] = Array(states)
         let ids: [NodeID] = letters.indices.map { NodeID(raw: UInt64($0 + 1)) }
         func links(_ one: Int, _ other: Int) -> Bool {
@@ -31,12 +44,11 @@ import Testing
             report.votingGeneration = letter == "i" ? 0 : 1
             report.connectedVoters = letters.indices.filter { $0 != at && links(at, $0) }
                 .map { ids[$0] }
-            if "wro".contains(letter) {
+            if "dwro".contains(letter) {
                 let problem: String = "\(name) is not ready: drained by SIGUSR1"
                 report.findings = [HealthFinding(.bad, "not_ready", node: name, problem, next: "")]
             }
-            let drain: DrainState = letter == "w" ? .waiting : letter == "r" ? .released : .serving
-            if let note = drain.note(of: name) { report.findings.append(note) }
+            if let note = drains[letter]?.note(of: name) { report.findings.append(note) }
             let state: MemberState = letter == "?" ? .suspect : .alive
             var member = ClusterHealth.Member(id: ids[at], name: name, state: state)
             member.isConnected = links(own, at)
@@ -45,7 +57,6 @@ import Testing
             return member
         }
         return ClusterHealth(voters: VoterSet(generation: 1, slots: slots), members: members)
-            .stopAnswer(for: ids[own], drainedNanos: drainedNanos)
     }
 
     @Test("a voter stays while the majority needs it")
@@ -53,7 +64,7 @@ import Testing
         #expect(answer("wss") == .spare)
         #expect(answer("sss", drainedNanos: 0) == .spare)
         #expect(answer("wsssx") == .spare)
-        for states in ["wsx", "wsi", "wsr", "wso", "wsn", "ws?", "ssx", "ssw"] {
+        for states in ["wsx", "wsi", "wsr", "wsd", "wso", "wsn", "ws?", "ssx", "ssw"] {
             #expect(answer(states) == .needed(without: ["n2"]), "\(states)")
         }
         #expect(answer("wssxi") == .needed(without: ["n3", "n4"]))
@@ -74,7 +85,7 @@ import Testing
         for states in ["wxx", "wix", "wsxxx"] {
             #expect(answer(states, drainedNanos: 0) == .majorityLost, "\(states)")
         }
-        for states in ["www", "wrx", "woo", "wwwxx"] {
+        for states in ["www", "wrx", "woo", "ddd", "wwwxx"] {
             #expect(answer(states) == .allDraining, "\(states)")
         }
     }
@@ -91,16 +102,51 @@ import Testing
         #expect(answer("wnx") == .needed(without: ["n2"]))
     }
 
-    @Test("a voter that has just begun to drain lets the reports cross")
+    @Test("a voter that was just drained waits for the reports of the others")
     func announcing() {
         #expect(answer("wss", drainedNanos: Cluster.Limits.drainNoticeNanos - 1) == .announcing)
     }
 
-    @Test("of two voters that drain together, exactly one stops")
+    @Test("if two of three voters drain together, exactly one stops")
     func pair() {
-        for (states, first) in [("wws", 0), ("wrs", 1), ("rws", 0)] {
+        for (states, first) in [("wws", 0), ("dws", 0), ("wrs", 1), ("rws", 0)] {
             #expect(answer(states, of: first) == .spare, "\(states)")
             #expect(!answer(states, of: 1 - first).mayStop, "\(states)")
+        }
+    }
+
+    /// The first voter asks at this second.
+    private func ask(_ drain: inout Drain, _ states: String, at second: UInt64) -> StopAnswer {
+        let now: RunningTime = RunningTime(nanos: second * 1_000_000_000)
+        return drain.asked(of: NodeID(raw: 1), in: health(states), at: now)
+    }
+
+    @Test("a voter is waiting only from its first request until the first yes")
+    func states() {
+        var drain: Drain = Drain()
+        #expect(ask(&drain, "sss", at: 0) == .spare)
+        #expect(drain.state == .serving)
+        drain.drained(at: .distantPast)
+        #expect(drain.state == .drained)
+        #expect(ask(&drain, "dsx", at: 5) == .needed(without: ["n2"]))
+        drain.drained(at: RunningTime(nanos: 6_000_000_000))
+        #expect(drain.state == .waiting)
+        #expect(ask(&drain, "wss", at: 6) == .spare)
+        #expect(!ask(&drain, "rsx", at: 7).mayStop)
+        #expect(drain.state == .mayStop)
+    }
+
+    @Test("a short fault does not end a wait, but a lasting one and a full stop do")
+    func shortFault() {
+        for (fault, lasting) in [("wxx", StopAnswer.majorityLost), ("isx", .notVoting)] {
+            var drain: Drain = Drain()
+            drain.drained(at: .distantPast)
+            #expect(ask(&drain, "dsx", at: 10) == .needed(without: ["n2"]))
+            var stopped: Drain = drain
+            #expect(ask(&stopped, "wdx", at: 11) == .allDraining)
+            #expect(ask(&drain, fault, at: 39) == .recentlyNeeded)
+            #expect(drain.state == .waiting)
+            #expect(ask(&drain, fault, at: 40) == lasting)
         }
     }
 

@@ -30,8 +30,7 @@ final class HealthWatch {
     private var ticks: UInt64 = 0
     /// The data files were deleted, or their disk was unmounted.
     private(set) var isDataMissing: Bool = false
-    private var drain: DrainState = .serving
-    private var drainedAt: RunningTime = .distantPast
+    private var drain: Drain = Drain()
 
     init(on node: NodeLoop) {
         self.node = node
@@ -40,6 +39,8 @@ final class HealthWatch {
     }
 
     private var name: String { node.config.name }
+
+    private var isVoter: Bool { node.voters.slot(of: node.identity.nodeID) != nil }
 
     private var links: [PeerLinkState] { (node.holders?.server ?? node.peers.server)?.links ?? [] }
 
@@ -78,6 +79,8 @@ final class HealthWatch {
         let caches: [HealthFinding] = links.filter { !$0.peer.holdsAll }
             .flatMap { node.notices.health(over: $0.id)?.findings ?? [] }
         report.findings = HealthWatch.ordered(ownFindings + caches)
+        // First, because the other voters depend on this note, and a long report is cut off.
+        if isVoter, let note = drain.state.note(of: name) { report.findings.insert(note, at: 0) }
         if node.notVoting == nil { report.votingGeneration = node.voters.generation }
         let linked: Set<NodeID> = Set(node.linkedPeers.map(\.node))
         report.connectedVoters = node.voters.slots.map(\.node).filter { linked.contains($0) }
@@ -112,21 +115,17 @@ final class HealthWatch {
 
     /// Tells the other voters that this node is about to stop.
     func beginDrain() {
-        guard drain == .serving else { return }
-        (drain, drainedAt) = (.waiting, node.now().running)
+        drain.drained(at: node.now().running)
         node.notices.reportSoon()
     }
 
     /// Whether this node may stop; after a yes to a drained voter, no other voter counts on it.
     func askToStop() -> StopAnswer {
         guard !node.config.isCache else { return .notVoting }
-        let nanos: UInt64 = node.now().running.nanos(since: drainedAt)
         let health = ClusterHealth(voters: node.voters, members: members(with: peerReports))
-        let answer: StopAnswer = health.stopAnswer(for: node.identity.nodeID, drainedNanos: nanos)
-        if answer.mayStop, drain == .waiting {
-            drain = .released
-            node.notices.reportSoon()
-        }
+        let (before, now): (DrainState, RunningTime) = (drain.state, node.now().running)
+        let answer: StopAnswer = drain.asked(of: node.identity.nodeID, in: health, at: now)
+        if drain.state != before { node.notices.reportSoon() }
         return answer
     }
 
@@ -170,9 +169,6 @@ final class HealthWatch {
         examineConfiguration(add)
         examineBackups(add)
         examineWork(add)
-        if node.voters.slot(of: node.identity.nodeID) != nil, let note = drain.note(of: name) {
-            found.append(note)
-        }
         return found + node.edgeFindings
     }
 
@@ -207,6 +203,8 @@ final class HealthWatch {
         let next: String =
             switch cause {
             case .full: freeSpace
+            case .drained where isVoter && node.voters.slots.count > 1:
+                "wait until `/readyz?for=stop` on \(name) returns 200, and only then restart it"
             case .workerStalled, .drained: "run `systemctl restart quell` on \(name)"
             case .cloned: "run `systemctl stop quell` on the machine with the copied data directory"
             case .noCatalog: "run `quell tenant add NAME` and `quell key add`"

@@ -33,8 +33,10 @@ def test_a_voter_waits_for_the_one_that_is_down(fresh):
     says(first, "cannot count on n3\n")
     says(cluster.caches[0], "may stop: this node does not vote")
     first.signal(signal.SIGUSR1)
-    eventually(lambda: is_reported(first, second, "draining"), "the note")
+    eventually(lambda: is_reported(first, second, "drained"), "the note")
     says(first, "cannot count on n3\n")
+    eventually(lambda: is_reported(first, second, "waits_to_stop"), "the next note")
+    assert "wait until `/readyz?for=stop` on n1 returns 200" in str(second.status())
     assert Api(second).suppress(address())["durability"] == "quorum"
     third.run()
     says(first, SPARE)
