@@ -158,6 +158,7 @@ public enum Node {
         // At a limit on file size, the write then fails and the node can report why.
         _ = signal(SIGXFSZ, SIG_IGN)
         Hangup.listen()
+        StartSignals.listen()
         Crash.nameCorruption(markerPath: SuspectDirectory(config.dataDirectory).markerPath)
         boundLookups()
         let keyFile = try Keys.clusterKeys(config)
@@ -316,6 +317,7 @@ public enum Node {
         node.signals = try Signals(on: parts.loop, handled) { [unowned node] received in
             if received == .user1 { node.leaveBalancer() } else { node.end(.signal) }
         }
+        StartSignals.handOver()
         let desk = MailCoordinator(
             log: parts.log,
             review: ReviewFolder(parts.config.mailReviewFolder)

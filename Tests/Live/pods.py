@@ -141,10 +141,12 @@ class Pods:
 
     def pre_stop(self, name: str) -> subprocess.Popen[str]:
         """Starts the preStop hook. The node is not process 1 here, so the hook gets its real ID."""
-        *shell, script = self.spec(name)["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
-        kill, rest = script.split(" 1;")
+        hook = self.spec(name)["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
+        words = [word.replace("-USR1 1;", f"-USR1 {self.running[name].pid};") for word in hook]
+        assert " ".join(words).count(f"kill -USR1 {self.running[name].pid};") == (
+            " ".join(hook).count("kill")), "a signal would reach this machine's process 1"
         return subprocess.Popen(
-            [*dial.prefix(self.hosts[name]), *shell, f"{kill} {self.running[name].pid};{rest}"],
+            [*dial.prefix(self.hosts[name]), *words],
             env={"PATH": "/usr/bin:/bin", "QUELL_METRICS_LISTEN": "0.0.0.0"},
             stderr=subprocess.PIPE, text=True)
 

@@ -4,6 +4,7 @@ import base64
 import os
 import re
 import shutil
+import signal
 import ssl
 import subprocess
 import sys
@@ -88,6 +89,8 @@ def test_stop_wait_and_ready_delay(voters: Manifest, wait: int, delay: int) -> N
         assert (int(limit[1]) if limit else 0,
                 container["readinessProbe"].get("initialDelaySeconds", 0)) == expected
         assert pod["terminationGracePeriodSeconds"] == 25 + expected[0]
+        for probe in ("startupProbe", "livenessProbe"):
+            assert container[probe]["terminationGracePeriodSeconds"] == 25, "a hung node waits"
 
 
 def test_applications_get_the_voters() -> None:
@@ -219,6 +222,12 @@ def verdict(pods: Pods, name: str, reader: str) -> str:
     return done.stdout.split("\t")[0] or done.stderr
 
 
+def catches(pid: int, number: int) -> bool:
+    """Whether a process has a handler for a signal."""
+    mask = Path(f"/proc/{pid}/status").read_text().partition("SigCgt:")[2].split()[0]
+    return bool(int(mask, 16) >> (number - 1) & 1)
+
+
 def run_forwarder(pods: Pods) -> None:
     """Runs its pod in the finished Job's place, until it has read the feed and saved a cursor."""
     key = ok(pods, "quell", "key", "add", "crm", "--tenant", "acme", "--scopes", "changes")
@@ -294,6 +303,10 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     assert done.returncode == 0, done
     pods.files["quell-keys"] = {key.name: key.read_bytes() for key in tmp_path.glob("new-keys/*")}
     pods.install({**values, "restore": True})
+    deleted = pods.start("quell-0", pods.spec("quell-0")["initContainers"][0])
+    eventually(lambda: catches(deleted.pid, signal.SIGTERM), "as process 1, it needs a handler")
+    deleted.terminate()
+    assert deleted.wait(timeout=DEADLINE) == 1
     waiting = {name: pods.start(name, pods.spec(name)["initContainers"][0]) for name in VOTERS}
     for name in VOTERS[1:]:
         assert waiting[name].wait(timeout=DEADLINE) == 0

@@ -125,6 +125,7 @@ extension NodeLoop {
 
     /// Lets a load balancer remove this node before SIGTERM closes its ports.
     func leaveBalancer() {
+        guard !isLeavingBalancer else { return }
         log.notice("after SIGUSR1, the node fails its readiness checks until it restarts", [:])
         isLeavingBalancer = true
         healthWatch.beginDrain()

@@ -48,13 +48,14 @@ securityContext:
 {{- end }}
 
 {{/* A script that waits while the majority needs this voter, for at most the given seconds. The
-image has no HTTP client. Any other answer ends the wait: that of an earlier release, or none. If
-time runs out, the script fails, so that Kubernetes records the event FailedPreStopHook. */}}
+image has no HTTP client. Any other answer ends the wait: that of an earlier release, a closed port,
+or 30 seconds of silence. If time runs out, the script fails, so that Kubernetes records the event
+FailedPreStopHook. */}}
 {{- define "quell.waitForMajority" -}}
 refusal() {
   exec 3<>"/dev/tcp/${QUELL_METRICS_LISTEN:-127.0.0.1}/8107" || return
   printf 'GET /readyz?for=stop HTTP/1.0\r\n\r\n' >&3
-  timeout 10 grep '^must not stop' <&3
+  timeout 30 grep '^must not stop' <&3
 }
 SECONDS=0
 while reason=`refusal`; do
@@ -94,8 +95,9 @@ keys, key files, readiness path, mounts and volumes. */}}
   {{- $stopWait = int $values.voters.stopWaitSeconds }}{{ $readyDelay = int $values.voters.readyDelaySeconds -}}
 {{- end -}}
 {{ include "quell.pod" .root }}
-{{- /* A node needs up to 10 seconds after SIGTERM. */}}
-terminationGracePeriodSeconds: {{ add $values.preStopSeconds $stopWait 20 }}
+{{- /* A node needs up to 10 seconds after SIGTERM. One that fails a probe gets no time to wait. */}}
+{{- $grace := add $values.preStopSeconds 20 }}
+terminationGracePeriodSeconds: {{ add $grace $stopWait }}
 {{- with .role.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -132,6 +134,7 @@ containers:
       httpGet: {path: /livez, port: metrics}
       periodSeconds: 1
       failureThreshold: {{ eq (get $config "damaged_data_action") "wait" | ternary 864000 1800 }}
+      terminationGracePeriodSeconds: {{ $grace }}
     readinessProbe:
       httpGet: {path: {{ .ready | quote }}, port: metrics}
       {{- /* Not minReadySeconds: an update of `Parallel` pods does not wait for that. */}}
@@ -145,13 +148,20 @@ containers:
       periodSeconds: 10
       timeoutSeconds: 5
       failureThreshold: 6
+      terminationGracePeriodSeconds: {{ $grace }}
     {{- /* quell-optouts also lists terminating pods. After SIGUSR1 the node fails its health checks
     but keeps serving. As process 1, an earlier release ignores the signal. */}}
     lifecycle:
       preStop:
         {{- $drain := printf "kill -USR1 1; sleep %d" (int $values.preStopSeconds) }}
         {{- if $stopWait }}
-        exec: {command: [bash, -c, {{ print $drain "\n" (include "quell.waitForMajority" $stopWait) | quote }}]}
+        {{- /* The second signal is for a process that had only just begun at the first. */}}
+        exec:
+          command:
+            - sh
+            - -c
+            - {{ print $drain `; kill -USR1 1; exec bash -c "$0"` | quote }}
+            - {{ include "quell.waitForMajority" $stopWait | quote }}
         {{- else }}
         exec: {command: [sh, -c, {{ quote $drain }}]}
         {{- end }}

@@ -49,7 +49,8 @@ spec:
           command:
             - sh
             - -c
-            - until [ "$POD" != {{ $name }}-0 ] || [ -d /var/lib/quell/data ]; do sleep 1; done
+            {{- /* Without the trap, process 1 would ignore SIGTERM for the whole grace period. */}}
+            - trap 'exit 1' TERM; until [ "$POD" != {{ $name }}-0 ] || [ -d /var/lib/quell/data ]; do sleep 1; done
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
