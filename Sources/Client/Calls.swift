@@ -20,7 +20,7 @@ extension QuellClient {
     ///   - message: your name for what you want to send, where a deployed function counts messages:
     ///     asked about again under that name it counts once.
     ///   - tag: the campaign under which the allows are counted.
-    ///   - countsTag: false shows the tag only to the rules.
+    ///   - countsTag: false shows the tag to the rules, but counts no allows under it.
     ///   - attributes: values for the cluster's rules.
     ///   - preview: spends no frequency cap and counts no allows; do not send on its results.
     public func check(

@@ -68,10 +68,12 @@ extension QuellClient {
 }
 
 extension JSONWriter {
-    /// The member `tag` or `uncounted_tag`, if there is a tag.
+    /// The member `tag`, or `uncounted_tag` and `tag_links`, if there is a tag.
     mutating func tag(_ tag: String?, counts: Bool) {
         guard let tag else { return }
-        if counts { field("tag", tag) } else { field("uncounted_tag", tag) }
+        if counts { return field("tag", tag) }
+        field("uncounted_tag", tag)
+        field("tag_links", true)
     }
 
     /// The member `refs`: an external ID or null for each address.

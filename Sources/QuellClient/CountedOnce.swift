@@ -2,7 +2,7 @@
 //
 // A frequency cap counts a recipient once for each message ID, so all attempts share an ID. A
 // campaign counts every request with `tag`, so only one attempt at a time has it. The others send
-// `uncounted_tag`, which only the rules see.
+// `uncounted_tag`, which only the rules and the links get.
 
 internal import Client
 internal import Foundation
@@ -10,25 +10,33 @@ internal import Synchronization
 
 /// A random message ID, or nil if two addresses may be one person, whom a cap must count twice.
 func sharedMessageID(for addresses: [String]) -> String? {
-    guard addresses.count > 1 else { return UUID().uuidString }
-    var seen: Set<String> = []
-    for address in addresses where address.utf8.contains(UInt8(ascii: "@")) {
-        guard hasPlainSpelling(address), seen.insert(address.lowercased()).inserted else {
+    var domains: [[UInt8]: Set<[UInt8]>] = [:]
+    for address in addresses {
+        guard let (local, domain) = fixedParts(of: address) else { continue }
+        if let seen = domains[local], domain.isEmpty || seen.contains(domain) || seen.contains([]) {
             return nil
         }
+        domains[local, default: []].insert(domain)
     }
     return UUID().uuidString
 }
 
-/// Whether the address differs from the node's spelling of it at most in case.
-private func hasPlainSpelling(_ address: String) -> Bool {
-    address.utf8.last != UInt8(ascii: ".")
-        && address.utf8.allSatisfy { (byte: UInt8) -> Bool in
-            switch byte {
-            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
-            default: "@._%+'=-".utf8.contains(byte)
-            }
-        }
+/// What all spellings of an address share; the domain is empty if it may stand for any other.
+private func fixedParts(of address: String) -> (local: [UInt8], domain: [UInt8])? {
+    let isASCII: Bool = address.utf8.allSatisfy { $0 < 0x80 }
+    let text: String = isASCII ? address : address.decomposedStringWithCompatibilityMapping
+    let bytes: [UInt8] = Array(text.lowercased().utf8)
+    guard let at = bytes.lastIndex(of: UInt8(ascii: "@")) else { return nil }
+    let domain: [UInt8] = Array(bytes[(at + 1)...])
+    let isPlain: Bool = domain.allSatisfy(isFixed) && domain.last != UInt8(ascii: ".")
+    return (bytes[..<at].filter(isFixed), isPlain ? domain : [])
+}
+
+private func isFixed(_ byte: UInt8) -> Bool {
+    switch byte {
+    case 0x30...0x39, 0x61...0x7A: true
+    default: "._+-".utf8.contains(byte)
+    }
 }
 
 /// The right to send `tag`, which goes to the first attempt that connects.

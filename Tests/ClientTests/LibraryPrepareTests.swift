@@ -110,6 +110,8 @@ private func withNodes(
             #expect(tags == ["t", keepsTag ? "t" : nil])
             let uncounted: String? = bodies[1]["uncounted_tag"] as? String
             #expect(uncounted == (keepsTag ? nil : "t"))
+            let tagsLinks: Bool = nodes[1].requests[0].contains(#""tag_links":true"#)
+            #expect(tagsLinks != keepsTag)
         }
     }
 
@@ -118,7 +120,8 @@ private func withNodes(
         for other in ["ANN@x.org", " ann@x.org", #""ann"@x.org"#, "ann@x.org.", "ann@ｘ.org"] {
             #expect(sharedMessageID(for: ["ann@x.org", other]) == nil)
         }
-        let people: [String] = ["ann@x.org", "bob@x.org", "", ""]
+        #expect(sharedMessageID(for: ["jörg@x.org", "JO\u{308}RG@x.org"]) == nil)
+        let people: [String] = ["ann@x.org", "jörg@x.org", "r&d@bücher.example", "", ""]
         #expect(sharedMessageID(for: people) != sharedMessageID(for: people))
     }
 

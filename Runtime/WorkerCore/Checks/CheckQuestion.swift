@@ -6,6 +6,7 @@
 //     message   the sender's name for what it wants to send, where a function counts messages
 //     tag       the campaign under which the allows are counted
 //     uncounted_tag   a tag for the rules alone, in a repeated check of a counted message
+//     tag_links   the links of /v1/prepare carry `uncounted_tag`
 //     attributes   values for the rules (SenderContext.swift)
 //     preview   nothing is counted, because no message follows
 //
@@ -36,6 +37,8 @@ package struct CheckQuestion {
     private(set) var tag: [UInt8]?
     /// What the rules see.
     package private(set) var context: SenderContext = SenderContext()
+    private var uncountedTag: [UInt8]?
+    private var tagsLinks: Bool = false
     private var preview: Bool?
     private var stream: [UInt8]?
     private var topic: [UInt8]?
@@ -43,6 +46,9 @@ package struct CheckQuestion {
 
     /// Whether the check spends no frequency cap and counts no allows under its tag.
     var isPreview: Bool { preview ?? false }
+
+    /// The tag for links whose allows are not counted; nil or empty for none.
+    var linkTag: [UInt8]? { tagsLinks ? uncountedTag : nil }
 
     /// Takes the query string over; nil is a malformed one.
     ///
@@ -84,6 +90,11 @@ package struct CheckQuestion {
                 attributes = member.value
             } else if name.equals("preview"), !member.value.isNull {
                 try take(preview: member.value.bool)
+            } else if name.equals("tag_links"), !member.value.isNull {
+                guard let value = member.value.bool else {
+                    throw Refused(.badRequest, "`tag_links` must be true or false.")
+                }
+                tagsLinks = value
             } else if let text = member.value.string {
                 let value = Array(text.utf8)
                 if try !take(value, where: name.equals) { others.append((name, value)) }
@@ -157,6 +168,7 @@ package struct CheckQuestion {
             // Observe mode does not validate its tag.
             context.tag = Array(value.prefix(Suppression.Limits.tagBytes))
         } else if isNamed("uncounted_tag") {
+            uncountedTag = value
             if tag == nil { context.tag = Array(value.prefix(Suppression.Limits.tagBytes)) }
         } else if isNamed("preview") {
             let isYes: Bool = value.isEmpty || value.equals("true") || value.equals("1")

@@ -86,6 +86,9 @@ extension CheckService {
         } else if let name = question.tag, !name.isEmpty {
             let tag: TagHash = try worker.accept(tag: name, of: tenant)
             tagged = TaggedCheck(tenant: tenant.id, scope: scope, tag: tag)
+        } else if case .prepared = form, let name = question.linkTag, !name.isEmpty {
+            let tag: TagHash = try worker.accept(tag: name, of: tenant)
+            tagged = TaggedCheck(tenant: tenant.id, scope: scope, tag: tag, isCounted: false)
         }
         let addresses = question.addresses
         var reply = CheckReply(addresses, as: form, record: record, tagged: tagged)

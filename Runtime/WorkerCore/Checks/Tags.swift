@@ -14,6 +14,8 @@ struct TaggedCheck {
     let tenant: TenantID
     let scope: Scope
     let tag: TagHash
+    /// False if only the links get the tag, because an earlier attempt may have counted.
+    var isCounted: Bool = true
 }
 
 extension TagHash {
@@ -85,7 +87,7 @@ extension WorkerContext {
         _ verdicts: [(Verdict, isValid: Bool)],
         of check: TaggedCheck?
     ) {
-        guard let check else { return }
+        guard let check, check.isCounted else { return }
         var totals: [UInt64] = Array(repeating: 0, count: MailProvider.allCases.count)
         for at in verdicts.indices where verdicts[at].0.decision == .allow {
             totals[Int(providers[at].rawValue)] += 1

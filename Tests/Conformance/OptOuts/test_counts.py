@@ -65,6 +65,19 @@ def test_opt_outs_and_allows_are_counted_once_on_every_node(three):
     assert "unsubscribe,spring,3" in done.stdout, done
 
 
+def test_a_repeated_prepare_tags_its_links_and_counts_no_allow(three):
+    api = Api(three.node)
+    for more in ({"uncounted_tag": "repeat"}, {"uncounted_tag": "repeat", "tag_links": True},
+                 {"tag": "repeat"}):
+        url = api.prepare([address()], **more)[0]["url"]
+        click(three.node, {"token": url.rpartition("/")[2]})
+    eventually(lambda: counted(three.node, "tag", tag="repeat") == {"repeat": 2}, "the opt-outs")
+    eventually(lambda: counted(three.node, "tag", "allowed", tag="repeat"), "the allows")
+    assert counted(three.node, "tag", "allowed", tag="repeat") == {"repeat": 1}
+    for wrong in ({"tag_links": "yes"}, {"tag_links": True, "uncounted_tag": "other"}):
+        problem(api.send("POST", "/v1/prepare", {"addresses": [address()], **NEWS, **wrong}), 400)
+
+
 def test_mails_keep_the_tag(three):
     leaves, gone = address(), address()
     first, second = links(three.node, [leaves, gone], "autumn")
