@@ -83,7 +83,7 @@ enum Limits {
     static let dataCheckTicks: UInt64 = 5
     /// Ticks between two checks of whether a node that is behind advances: one second.
     static let advanceCheckTicks: UInt64 = 10
-    /// Such checks without progress that `doctor` notes: three times a page's 8 s at 256 kbit/s.
+    /// Checks without progress before `doctor` notes it; a page takes 8 s at 256 kbit/s.
     static let notAdvancingChecksCount: UInt64 = 30
     /// The most ticks between two messages to the watchdog: 0.5 s, so that slow ticks suffice too.
     static let watchdogTicks: UInt64 = 5

@@ -165,6 +165,31 @@ extension RolloutStory {
         #expect(story.offsets == [0, 0, 1, 2, 3, 4].map { $0 * 65_536 })
     }
 
+    @Test("a late piece that cannot be used still lengthens the wait")
+    func twoPieces() {
+        var story = RolloutStory.linked(3)
+        let notice = RolloutStory.notice(7, bytes: 100_000)
+        for peer in UInt64(1)...2 { story.step(3, .received(NodeID(raw: peer), .have([notice]))) }
+        let bytes = [UInt8](repeating: 7, count: 65_536)
+        for peer in UInt64(1)...2 {
+            story.wait(millis: 3_000)
+            let piece = RolloutMessage.piece(notice.digest, offset: 0, total: 100_000, bytes)
+            story.step(3, .received(NodeID(raw: peer), piece))
+        }
+        #expect(story.offsets == [0, 0, 65_536])
+    }
+
+    @Test("the time lost at a frozen peer does not lengthen the wait")
+    func frozenPeers() {
+        var story = RolloutStory.linked(3)
+        story.announce(7, by: 1)
+        story.announce(7, by: 2)
+        story.wait(millis: 2_100)
+        story.piece(0, by: 2)
+        story.wait(millis: 3_500)
+        #expect(story.offsets == [0, 0, 65_536, 65_536])
+    }
+
     @Test("a ban discards the bytes of a paused fetch")
     func banned() {
         var story = RolloutStory.linked(3)

@@ -59,6 +59,20 @@ private func count(_ histogram: Histogram) -> UInt64 {
         #expect(!progress.isNotAdvancing)
     }
 
+    @Test("only a page with further missing writes is progress", arguments: [0, 1, 2])
+    func pages(kind: Int) {
+        var progress = linked(two)
+        progress.heard(.held(generation: 1, held(1...100)), from: two, held: HeldSet())
+        let origin = held(1...100).entries[0].origin
+        for second in UInt64(1)...40 {
+            let end = [nil, 1, second][kind].map { Dot(origin: origin, sequence: $0) }
+            let page = Page(number: 1, entries: [], held: HeldSet(), reached: end, isLast: false)
+            progress.heard(.page(page), from: two, held: HeldSet())
+            progress.checkAdvance(held: HeldSet())
+        }
+        #expect(progress.isNotAdvancing == (kind < 2))
+    }
+
     @Test("behind falls with receipts, held sets, confirmations and an equal hash")
     func behind() {
         var progress = linked(two)

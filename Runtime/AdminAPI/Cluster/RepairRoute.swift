@@ -104,7 +104,10 @@ extension HTTPAnswer {
         }
         json { json in
             json.beginObject()
-            json.field("equal", order.reports.allSatisfy { $0.report.isEqual })
+            json.field(
+                "equal",
+                order.reports.allSatisfy { $0.report.isEqual && $0.report.failure == nil }
+            )
             json.field("verdict", order.verdict(isDamaged: isDamaged))
             if isDamaged { json.field("damaged", true) }
             json.key("peers")

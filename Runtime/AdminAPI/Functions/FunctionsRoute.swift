@@ -93,7 +93,10 @@ extension AdminService {
                 json.key("transfers")
                 json.beginArray()
                 for one in transfers where one.problem.contains(version) {
-                    json.string(one.problem)
+                    json.beginObject()
+                    json.field("node", one.node)
+                    json.field("text", one.problem)
+                    json.endObject()
                 }
                 json.endArray()
                 json.key("nodes")

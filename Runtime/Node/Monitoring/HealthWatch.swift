@@ -225,9 +225,11 @@ final class HealthWatch {
         if isDataMissing {
             // The running process may have the last copy of a deleted file.
             let rescue: String =
-                node.config.isCache ? "" : "keep it running, and run `quell backup` there first; "
+                "before \(name) stops, save its records with `quell backup --to DIR` on \(name), "
+                + "and restore them if no other node has them; "
             let next: String =
-                rescue + "check the mount, then run `systemctl restart quell` on \(name)"
+                (node.config.isCache ? "" : rescue)
+                + "check the mount, then run `systemctl restart quell` on \(name)"
             add(.bad, "data_missing", "\(name) cannot find its data in \(directory)", next)
         } else if hasSizes, disk.f_bavail * 100 < disk.f_blocks * Limits.lowDiskPercent {
             let percent: UInt = disk.f_bavail * 100 / disk.f_blocks

@@ -35,7 +35,8 @@ struct PeerProgress {
 
     /// The writes that this node lacked when it last advanced.
     private var awaited: HeldSet = HeldSet()
-    private var pagesCount: UInt64 = 0
+    /// Where each page with such writes has ended. An empty or repeated page adds nothing.
+    private var pageEnds: Set<Dot> = []
     private var catchUp: StallDetector = StallDetector(limitTicks: Limits.notAdvancingChecksCount)
 
     /// Begins with nothing known.
@@ -70,7 +71,8 @@ struct PeerProgress {
         case .confirm(let answer): known[node]?.formUnion(answer.delta)
         case .heldHash(let hash):
             if known[node] != held, hash == held.fingerprint() { known[node] = held }
-        case .page: pagesCount &+= 1
+        case .page(let page):
+            if let end: Dot = page.reached, awaited.contains(end) { pageEnds.insert(end) }
         case .changes, .ask, .pull, .prepare, .promised, .accept, .accepted, .declined,
             .doubted, .repair, .rollout, .relay, .clock, .history, .departure, .counts:
             break
@@ -141,8 +143,8 @@ struct PeerProgress {
     mutating func checkAdvance(held: HeldSet) {
         let missing: HeldSet = union(held: held).subtracting(held)
         let isWaiting: Bool = awaited.count > 0 && awaited.subtracting(missing).count == 0
-        if !isWaiting { awaited = missing }
-        catchUp.tick(progress: pagesCount, hasWork: isWaiting)
+        if !isWaiting { (awaited, pageEnds) = (missing, []) }
+        catchUp.tick(progress: UInt64(pageEnds.count), hasWork: isWaiting)
     }
 
     // MARK: how soon

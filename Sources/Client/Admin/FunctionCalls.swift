@@ -293,8 +293,8 @@ public struct VersionRow: Sendable {
     public let digest: String
     /// When it was published, RFC 3339.
     public let published: String
-    /// One sentence for each node that is receiving it slowly, with the amount so far.
-    package let transfers: [String]
+    /// For each node that is receiving it slowly, a sentence with the amount so far.
+    package let transfers: [String: String]
     /// What its author calls it; empty where the node is of a release that does not say.
     public let version: String
     /// What was said of it when it was deployed; empty for nothing.
@@ -316,7 +316,9 @@ public struct VersionRow: Sendable {
         version = json["version"]?.string ?? ""
         message = json["message"]?.string ?? ""
         signers = json["signed_by"]?.array?.compactMap(\.string) ?? []
-        transfers = json["transfers"]?.array?.compactMap(\.string) ?? []
+        transfers = (json["transfers"]?.array ?? []).reduce(into: [:]) { all, one in
+            all[one["node"]?.string ?? ""] = one["text"]?.string
+        }
         places = VersionRow.places(nodes)
         caches = VersionRow.places(json["caches"]?.array ?? [])
     }

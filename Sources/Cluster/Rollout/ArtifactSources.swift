@@ -27,7 +27,7 @@ public struct ArtifactSources: Sendable {
     ) -> NodeID? {
         if let near: NodeID = nearest.first(where: holders.contains) { return near }
         // A starting cache node does not know yet whether a replica is near.
-        let isUndecided: Bool = nearest.isEmpty && notice.bytes > Limits.artifactBytes
+        let isUndecided: Bool = nearest.isEmpty && notice.bytes > Limits.pieceBytes
         guard isUndecided || nearest.contains(where: lacking.contains) else { return holders.first }
         let nanos: UInt64 =
             Limits.pieceDeadlineNanos + UInt64(notice.bytes) * Limits.nearbyFetchNanosPerByte

@@ -15,7 +15,8 @@
 // log has them, which a minority's log does as well; a new lease takes a majority.
 //
 // Polls and what keeps two of them apart stand in RolloutPolls.swift, versions on trial and votes
-// against a version in RolloutTrials.swift, artifacts in RolloutArtifacts.swift.
+// against a version in RolloutTrials.swift, artifacts in RolloutArtifacts.swift, and their
+// transfer in RolloutFetching.swift.
 
 public import Suppression
 
@@ -53,7 +54,9 @@ public struct Rollout: Sendable {
     /// Fetches that were interrupted, the oldest first.
     var pausedFetches: [Fetch] = []
     /// How long a piece may take, judged by the last one.
-    var pieceWaitNanos: UInt64 = Limits.pieceDeadlineNanos
+    var pieceWaitNanos: UInt64 = 0
+    /// Since when each peer owes a piece.
+    var unansweredRequests: [NodeID: RunningTime] = [:]
     /// Which peers to fetch from.
     public var sources: ArtifactSources = ArtifactSources()
     /// Came whole, and is on its way to the disk.
@@ -167,6 +170,7 @@ public struct Rollout: Sendable {
         case .unlinked(let node):
             peers[node] = nil
             reports.unlinked(node)
+            unansweredRequests[node] = nil
             if fetch?.from == node { pauseFetch() }
         case .received(let node, let message):
             guard peers[node] != nil else { return }

@@ -14,8 +14,6 @@ extension Rollout {
         let from: NodeID
         var bytes: [UInt8] = []
         var beganAt: RunningTime
-        /// When the last piece arrived; at first, when the fetch began.
-        var advancedAt: RunningTime
         /// When the next piece was last requested.
         var requestedAt: RunningTime
         /// None of the nearest peers had the artifact when the fetch began.
@@ -23,7 +21,7 @@ extension Rollout {
 
         init(notice: ArtifactNotice, from: NodeID, at now: RunningTime) {
             (self.notice, self.from) = (notice, from)
-            (beganAt, advancedAt, requestedAt) = (now, now, now)
+            (beganAt, requestedAt) = (now, now)
         }
 
         /// Whether so little has arrived that a more urgent fetch should go first.
@@ -34,9 +32,9 @@ extension Rollout {
         /// Peers can have other signatures at the end of the same artifact, and the digest does not
         /// cover those. The last piece therefore comes from one peer.
         mutating func resume(_ paused: Fetch) {
-            let shared: Int = Int(min(notice.bytes, paused.notice.bytes)) - Int(Limits.pieceBytes)
-            bytes = Array(paused.bytes.prefix(max(shared, 0)))
-            (beganAt, advancedAt) = (paused.beganAt, paused.advancedAt)
+            let common: Int = Int(min(notice.bytes, paused.notice.bytes)) - Int(Limits.pieceBytes)
+            bytes = Array(paused.bytes.prefix(max(common, 0)))
+            beganAt = paused.beganAt
         }
     }
 
@@ -68,16 +66,19 @@ extension Rollout {
     /// Leaves a peer whose piece is overdue, and frees the bytes that have long been paused.
     mutating func expireFetches() {
         let now: RunningTime = runningTime
-        if let current: Fetch = fetch, now.nanos(since: current.requestedAt) >= pieceWaitNanos {
+        let waitNanos: UInt64 = max(pieceWaitNanos, Limits.pieceDeadlineNanos)
+        if let current: Fetch = fetch, now.nanos(since: current.requestedAt) >= waitNanos {
             spoilers[current.notice.digest, default: []].insert(current.from)
             pauseFetch()
         }
         pausedFetches.removeAll { now.nanos(since: $0.requestedAt) > Limits.pausedFetchNanos }
+        if fetch == nil, pausedFetches.isEmpty { (pieceWaitNanos, unansweredRequests) = (0, [:]) }
     }
 
     private mutating func requestPiece(of next: Fetch, into effects: inout [RolloutEffect]) {
         fetch = next
         fetch?.requestedAt = runningTime
+        if unansweredRequests[next.from] == nil { unansweredRequests[next.from] = runningTime }
         effects.append(
             .send(next.from, .want(next.notice.digest, offset: UInt32(next.bytes.count)))
         )
@@ -159,11 +160,15 @@ extension Rollout {
         into effects: inout [RolloutEffect]
     ) {
         func continues(_ one: Fetch) -> Bool {
-            // As in `resume`, the signatures come from one peer.
-            let isShared: Bool = Int(offset) + bytes.count + Int(Limits.pieceBytes) <= Int(total)
+            // Only the last 64 KiB, which hold the signatures, can differ between peers.
+            let isCommon: Bool = Int(offset) + bytes.count + Int(Limits.pieceBytes) <= Int(total)
             return one.notice.digest == digest && one.notice.bytes == total
                 && one.bytes.count == Int(offset)
-                && (one.from == node || isShared || bytes.count == Int(total))
+                && (one.from == node || isCommon || bytes.count == Int(total))
+        }
+        if let at: RunningTime = unansweredRequests.removeValue(forKey: node) {
+            let nanos: UInt64 = Limits.pieceWaitFactor * runningTime.nanos(since: at)
+            pieceWaitNanos = min(nanos, Limits.longestPieceWaitNanos)
         }
         let isCurrent: Bool = fetch.map(continues) ?? false
         guard isCurrent || pausedFetches.contains(where: continues) else { return }
@@ -171,9 +176,6 @@ extension Rollout {
         guard var current: Fetch = isCurrent ? fetch.take() : takePaused(digest) else { return }
         current.bytes.reserveCapacity(Int(total))
         current.bytes += bytes
-        let nanos: UInt64 = Limits.pieceWaitFactor * runningTime.nanos(since: current.advancedAt)
-        pieceWaitNanos = min(max(nanos, Limits.pieceDeadlineNanos), Limits.longestPieceWaitNanos)
-        current.advancedAt = runningTime
         spoilers[digest]?.remove(node)
         if current.bytes.count == Int(total) {
             landing.insert(digest)

@@ -205,7 +205,7 @@ struct Backup: ParsableCommand {
         throw refusal ?? Failure(.configuration, "no node address is configured")
     }
 
-    /// Requests a piece again if its connection fails; the node keeps the backup for 60 seconds.
+    /// Requests a piece again, for up to 15 seconds, if its connection fails.
     private func piece(
         _ number: Int,
         of backup: BegunBackup,

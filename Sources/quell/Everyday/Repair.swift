@@ -131,10 +131,12 @@ struct Repair: ParsableCommand {
     }
 
     private func verdict(_ outcome: RepairOutcome, of node: String, joiners: [String]) -> String {
-        let isComplete: Bool = outcome.peers.allSatisfy {
-            $0.failure == nil && !(deep && $0.isDiskIntact == nil)
-        }
+        let isComplete: Bool = outcome.peers.allSatisfy { $0.failure == nil }
         if outcome.isEqual, !outcome.isDamaged, isComplete {
+            // Before format 4, a node cannot ask its peers to verify their disks.
+            if deep, outcome.peers.contains(where: { $0.isDiskIntact == nil }) {
+                return "the records are equal, but only this node was verified"
+            }
             guard Terminal.isInteractive, !outcome.peers.isEmpty else { return "all equal" }
             return "\(node) has the same data as "
                 + outcome.peers.map(\.peer).joined(separator: ", ")

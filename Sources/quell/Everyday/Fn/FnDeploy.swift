@@ -235,24 +235,23 @@ struct Deployer {
         let settled: Set<String> = [
             "ready", "active", "canary", "shadow", "excluded", "unreachable",
         ]
-        var places: [VersionPlace] = []
-        let waited: Int? = try poll(published.digest, forMillis: millis, everyMillis: 25) {
-            (version: VersionRow?) throws(Failure) -> Bool in
-            places = version?.places ?? []
+        let late: [String]? = try wait(for: published.digest, millis: millis, everyMillis: 25) {
+            (version: VersionRow?) throws(Failure) -> [String]? in
+            let places: [VersionPlace] = version?.places ?? []
             for place in places where place.state == "failed" {
                 throw Failure(
                     .configuration,
                     "\(place.node) refuses \(published.name): \(place.why ?? "no reason given")"
                 )
             }
-            return !places.isEmpty && places.allSatisfy { settled.contains($0.state) }
+            let late: [String] = places.filter { !settled.contains($0.state) }.map(\.node)
+            return places.isEmpty || !late.isEmpty ? late : nil
         }
-        guard let waited else { return }
-        let late: [String] = places.filter { !settled.contains($0.state) }.map(\.node)
+        guard let late else { return }
         let names: String = late.isEmpty ? published.name : late.joined(separator: ", ")
         throw Failure(
             .unreachable,
-            "\(names) did not become ready within \(waited / 1_000) s; "
+            "\(names) did not become ready within \(millis / 1_000) s; "
                 + "nothing was activated; see `quell fn status`"
         )
     }

@@ -18,37 +18,45 @@ extension Deployer {
     func waitForCaches(toFetch digest: String, bytes: Int) throws(Failure) {
         let millis: Int = Deployer.transferMillis(bytes: bytes)
         guard millis > 0 else { return }
-        _ = try poll(digest, forMillis: millis, everyMillis: 100) { version in
-            !(version?.caches ?? []).contains { ["absent", "preparing"].contains($0.state) }
+        _ = try wait(for: digest, millis: millis, everyMillis: 100) { version in
+            let late: [VersionPlace] = (version?.caches ?? []).filter {
+                ["absent", "preparing"].contains($0.state)
+            }
+            return late.isEmpty ? nil : late.map(\.node)
         }
     }
 
-    /// Reads a version until `isDone`; returns nil, or the milliseconds after which it gave up.
+    /// Reads a version until `lateNodes` returns nil. Returns its last result.
     ///
-    /// While a slow node reports progress, the wait lasts 30 s longer, up to 30 minutes in all.
-    func poll(
-        _ digest: String,
-        forMillis millis: Int,
+    /// After `millis`, the wait continues while a late node has advanced within 30 seconds, until
+    /// the deploy has taken 30 minutes.
+    func wait(
+        for digest: String,
+        millis: Int,
         everyMillis pause: Int,
-        until isDone: (VersionRow?) throws(Failure) -> Bool
-    ) throws(Failure) -> Int? {
-        var (limit, waited): (Int, Int) = (millis, 0)
-        var transfers: [String] = []
-        var nextNote: Int = 0
-        for _ in Polling(pausingFor: .seconds(1_800), every: .milliseconds(pause)) {
+        lateNodes: (VersionRow?) throws(Failure) -> [String]?
+    ) throws(Failure) -> [String]? {
+        var seen: [String: String] = [:]
+        var (extendedUntil, nextNote): (Int64, Int64) = (0, 0)
+        var late: [String]?
+        for (count, _) in Polling(every: .milliseconds(pause)).enumerated() {
             let listing = try doors.call { client throws(ClientError) in try client.functions() }
             let version: VersionRow? = listing.versions.first { $0.digest == digest }
-            if try isDone(version) { return nil }
-            if let reported: [String] = version?.transfers, reported != transfers {
-                (transfers, limit) = (reported, max(limit, waited + 30_000))
-                if waited >= nextNote, let first: String = reported.first {
-                    note("waiting: \(first)")
-                    nextNote = waited + 10_000
+            late = try lateNodes(version)
+            guard let names: [String] = late else { break }
+            let now: Int64 = self.millis
+            for node in names {
+                guard let text: String = version?.transfers[node], text != seen[node] else {
+                    continue
                 }
+                (seen[node], extendedUntil) = (text, min(now + 30_000, 1_800_000))
+                guard now >= nextNote else { continue }
+                note("waiting: \(text)")
+                nextNote = now + 10_000
             }
-            guard waited < limit else { break }
-            waited += pause
+            // Only the pauses count toward `millis`, so that a distant node gets as many rounds.
+            if count * pause >= millis, now >= extendedUntil { break }
         }
-        return waited
+        return late
     }
 }
