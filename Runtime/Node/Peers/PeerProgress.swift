@@ -35,7 +35,7 @@ struct PeerProgress {
 
     /// The writes that this node lacked when it last advanced.
     private var awaited: HeldSet = HeldSet()
-    /// Where each page with such writes has ended. An empty or repeated page adds nothing.
+    /// Where each page with such writes has ended; an empty or repeated page adds nothing.
     private var pageEnds: Set<Dot> = []
     private var catchUp: StallDetector = StallDetector(limitTicks: Limits.notAdvancingChecksCount)
 

@@ -26,7 +26,7 @@ extension Deployer {
         }
     }
 
-    /// Reads a version until `lateNodes` returns nil. Returns its last result.
+    /// Reads a version until `lateNodes` returns nil, and returns its last result.
     ///
     /// After `millis`, the wait continues while a late node has advanced within 30 seconds, until
     /// the deploy has taken 30 minutes.
