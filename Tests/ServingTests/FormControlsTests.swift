@@ -38,6 +38,9 @@ struct FormControlsTests {
             "<form method=post action=/thanks><button>Go</button></form>",
             "<form method=post></form><button>Go</button>",
             "<form method=post><button type=button>Go</button></form>",
+            "<form method=post><button formmethod=get>Go</button></form>",
+            "<form method=post><button formaction=/thanks>Go</button></form>",
+            "<form method=post><button name=undo value=undefined>Undo</button></form>",
             "<form method=post><button disabled>Go</button></form>",
             "<!-- <form method=post> --><button>Go</button></form>",
             "<form method=post><input name=quell-form value=survey><button></form>",
@@ -54,6 +57,29 @@ struct FormControlsTests {
             <form method=post><input name=undo value="<undo-token-of-this-answer/>"><button></form>
             """
         #expect(controls(html) == ["choice=pause", "scope=all", "undo"])
+    }
+
+    @Test("each button of a form counts by itself")
+    func buttons() {
+        let form = "<form method=post><input name=confirm><button name=scope value=all>"
+        #expect(controls(form + "<button>") == ["scope=all", FormControls.optOut])
+        #expect(controls(form + "<button type=button>") == ["scope=all"])
+    }
+
+    @Test("a choice of topics needs its fields, and the URL of the preferences page")
+    func topics() {
+        let form = """
+            <form method=post><input name=had value=6e657773>
+            <input name=send value=6e657773 checked><button name=choice value=topics>
+            """
+        #expect(controls(form) == ["choice=topics"])
+        #expect(
+            controls(form.replacing("post", with: "post action=?preferences")) == controls(form)
+        )
+        for word in ["had", "send", "checked"] {
+            #expect(controls(form.replacing(word, with: "x")).isEmpty)
+        }
+        #expect(controls(form.replacing("post", with: "post action=?de")) == [FormControls.optOut])
     }
 
     @Test("an http function's own URL includes its query")

@@ -7,18 +7,22 @@ import FunctionKit
 /// The requests that a page's buttons can make.
 struct FormControls {
     /// Stands for a button that stops what the link stops.
-    static let optOut: String = "an opt-out"
+    static let optOut: String = "unsubscribe"
 
     private struct Tag {
         let name: String
         var attributes: [String: String] = [:]
 
+        subscript(key: String) -> String? { attributes[key] }
         subscript(word key: String) -> String? { attributes[key]?.lowercased() }
 
         var submits: Bool {
             let type: String = self[word: "type"] ?? (name == "button" ? "submit" : "")
             return type == "submit" || type == "image"
         }
+
+        /// Whether the recipient decides if it is posted.
+        var isOptional: Bool { ["checkbox", "radio"].contains(self[word: "type"]) }
     }
 
     /// `optOut`, `scope=all`, `undo`, and `choice=` with each value.
@@ -31,7 +35,7 @@ struct FormControls {
             if tag.name == "form", fields == nil {
                 fields = [tag]
             } else if tag.name == "/form" {
-                if let fields, FormControls.posts(fields[0], to: request) { add(fields) }
+                if let fields { press(in: fields, request) }
                 fields = nil
             } else if tag.attributes["disabled"] == nil {
                 fields?.append(tag)
@@ -39,27 +43,47 @@ struct FormControls {
         }
     }
 
-    /// Follows `Intent.of`, which decides what the node does with the posted fields.
-    private mutating func add(_ fields: [Tag]) {
-        guard fields.contains(where: \.submits) else { return }
-        func named(_ name: String) -> [Tag] { fields.filter { $0.attributes["name"] == name } }
-        if !named("undo").isEmpty { all.insert("undo") }
-        for tag in named("choice") { all.insert("choice=\(tag.attributes["value"] ?? "")") }
-        let confirms: Bool = !named("confirm").isEmpty
-        let wide: [Tag] = confirms ? named("scope").filter { $0.attributes["value"] == "all" } : []
-        if !wide.isEmpty { all.insert("scope=all") }
-        guard confirms || ["undo", "choice", "quell-form"].allSatisfy({ named($0).isEmpty }),
-            !wide.contains(where: { $0[word: "type"] == "hidden" })
-        else { return }
-        all.insert(FormControls.optOut)
+    /// Presses each button of a form, whose first tag is the form's own.
+    private mutating func press(in form: [Tag], _ request: Request) {
+        let inputs: [Tag] = form.filter { $0.name == "input" && !$0.submits }
+        for button in form where button.submits {
+            let action: String = button["formaction"] ?? form[0]["action"] ?? ""
+            guard button[word: "formmethod"] ?? form[0][word: "method"] == "post",
+                FormControls.isOwnURL(action.prefix { $0 != "#" }, of: request)
+            else { continue }
+            let hasChoices: Bool = !action.contains("?") || action.contains("?preferences")
+            post(inputs + [button], toLink: request.outcome != .direct, hasChoices: hasChoices)
+        }
     }
 
-    private static func posts(_ form: Tag, to request: Request) -> Bool {
+    /// Follows `Intent.of` and `Choice`, which decide what the node does with the posted fields.
+    private mutating func post(_ fields: [Tag], toLink: Bool, hasChoices: Bool) {
+        func named(_ name: String) -> [Tag] { fields.filter { $0["name"] == name } }
+        if let undo = named("undo").first {
+            if !toLink || undo["value"] == "\(Response.undoPlace)" { all.insert("undo") }
+        } else if !named("confirm").isEmpty {
+            let wide: [Tag] = named("scope").filter { $0["value"] == "all" }
+            if !wide.isEmpty { all.insert("scope=all") }
+            if wide.allSatisfy(\.isOptional) { all.insert(FormControls.optOut) }
+        } else if !named("choice").isEmpty, hasChoices {
+            let had: String = named("had").compactMap { $0["value"] }.joined()
+            let keepsTopics: Bool = named("send").contains {
+                $0["checked"] != nil && $0["value"]?.count == 8 && had.contains($0["value"] ?? "")
+            }
+            let hasTopics: Bool = had.isEmpty ? !named("topic").isEmpty : keepsTopics
+            for value in named("choice").map({ $0["value"] ?? "" })
+            where !toLink || value != "topics" || hasTopics {
+                all.insert("choice=" + value)
+            }
+        } else if !named("choice").isEmpty || named("quell-form").isEmpty {
+            all.insert(FormControls.optOut)
+        }
+    }
+
+    private static func isOwnURL(_ action: Substring, of request: Request) -> Bool {
         func plain(_ text: [UInt8]) -> [UInt8] {
             Percent.decode(text.span, in: text.indices, plusIsSpace: false) ?? text
         }
-        let action: Substring = (form.attributes["action"] ?? "").prefix { $0 != "#" }
-        guard form[word: "method"] == "post" else { return false }
         guard !action.isEmpty else { return true }
         let path: Substring = action.prefix { $0 != "?" }
         let query: [UInt8] = Array(
