@@ -154,6 +154,8 @@ package enum ScriptTemplates {
                 kind: check                # can deny messages that Quell would allow
                 classes: [marketing]       # other mail skips the rule, so a bug cannot delay it
                 smoke:                     # every node runs these before the version serves
+                  - request: fixtures/marketing.http
+                    expect: fixtures/marketing.txt
                   - request: fixtures/retired.http    # add a fixture for each new decision
                     expect: fixtures/retired.txt
                 """,
@@ -167,12 +169,14 @@ package enum ScriptTemplates {
                 import { assert, context, message, test } from "quell:test";
                 import handlers from "./index";
 
-                test("allows other topics", () => {
-                  assert.equal(handlers.check!(message({ topic: "news" }), context()), "allow");
+                test("denies the retired topic", () => {
+                  assert.equal(handlers.check!(message({ topic: "retired" }), context()), "deny");
                 });
 
                 """,
             fixtures: [
+                ("fixtures/marketing.http", "GET /v1/check?stream=marketing\n"),
+                ("fixtures/marketing.txt", "allow\n"),
                 ("fixtures/retired.http", "GET /v1/check?stream=marketing&topic=retired\n"),
                 ("fixtures/retired.txt", "deny\n"),
             ]

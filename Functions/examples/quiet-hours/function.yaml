@@ -9,7 +9,10 @@ smoke:
   - request: fixtures/noon.http
     expect: fixtures/noon.txt
   - request: fixtures/night.http
+    expect: fixtures/night.txt
   - request: fixtures/clocks-change.http
+    expect: fixtures/clocks-change.txt
   - request: fixtures/receipt.http
+    expect: fixtures/receipt.txt
 build:
   entry: src/index.ts

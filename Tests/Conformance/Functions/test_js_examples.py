@@ -89,8 +89,8 @@ def test_quiet_hours(one, tmp_path, is_night):
                  if (time := now.astimezone(zoneinfo.ZoneInfo(name))).hour in hours)
     folder = example(tmp_path, "quiet-hours")
     edit(folder, "src/index.ts", "Europe/Berlin", local.tzinfo.key)
-    edit(folder, "function.yaml", "    expect: fixtures/noon.txt\n", "")
     for path in folder.glob("fixtures/*.txt"):
+        edit(folder, "function.yaml", f"    expect: fixtures/{path.name}\n", "")
         path.unlink()
     deploy(one, folder)
     api, reader = Api(one.node), address()
