@@ -51,10 +51,18 @@ extension Manifest {
         // From then on, the node refuses callers without credentials.
         case "staged_effects" where kind == .http && was == "0": false
         case "callers" where grants.callerTenant != active.grants.callerTenant: false
+        case "routes" where splitsRoute(of: active): false
         case _ where Manifest.limitKeys.contains(key): Int(now) ?? 0 > Int(was) ?? 0
         case _ where Manifest.growingKeys.contains(key):
             Set(was.split(separator: ",")).isSubset(of: now.split(separator: ","))
         default: Manifest.freeKeys.contains(key)
+        }
+    }
+
+    /// Whether a new route lies below an old one, and so changes the path that a handler reads.
+    private func splitsRoute(of active: Manifest) -> Bool {
+        Set(grants.routes).subtracting(active.grants.routes).contains { added in
+            active.grants.routes.contains { $0.isOpen && added.path.hasPrefix($0.path + "/") }
         }
     }
 }

@@ -185,6 +185,7 @@ package final class FunctionService {
             let own: UInt16 = reply.response.status
             var outcome: CallOutcome = CallOutcome(status: own >= 500 ? own : refusal ?? own)
             outcome.suppressions = all
+            if own < 500 { outcome.refusedField = batch.refusedField }
             return outcome
         }
     }

@@ -32,6 +32,17 @@ struct StagedBatch {
     /// What the caller is told in place of the function's response.
     var refusal: Refused? { unassigned ?? failure }
 
+    /// The field of a suppression that has caused the refusal; empty if none has.
+    var refusedField: String {
+        guard unassigned == nil else { return "tenant" }
+        return switch failure?.status.code {
+        case 403: "reason"
+        case 404: "stream"
+        case 422: "address"
+        default: ""
+        }
+    }
+
     /// Makes the caller send the request again, whatever else fails.
     mutating func leaveUnassigned(_ detail: @autoclosure () -> String) {
         if unassigned == nil { unassigned = Refused(.unavailable, detail()) }

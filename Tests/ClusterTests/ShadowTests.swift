@@ -72,8 +72,8 @@ struct ShadowTests {
     func fields() {
         let cases: [(Stored, String)] = [
             (Stored(person: 2), "address"), (Stored(tenant: 2), "tenant"),
-            (Stored(stream: 2), "scope"), (Stored(reason: .complaint), "reason"),
-            (Stored(unlessKnown: true), "unless_known"), (Stored(atMillis: Self.day), "day"),
+            (Stored(stream: 2), "stream"), (Stored(reason: .complaint), "reason"),
+            (Stored(unlessKnown: true), "unlessKnown"), (Stored(atMillis: Self.day), "day"),
         ]
         for (other, field) in cases {
             let counts = compared(outcome(200, Stored()), outcome(200, other))
@@ -92,7 +92,7 @@ struct ShadowTests {
         )
         let accepted = compared(outcome(503), outcome(204))
         #expect(words(accepted) == ["accepts more 1"])
-        #expect([accepted.activeErrors, accepted.actingCalls, accepted.changed] == [1, 0, 1])
+        #expect([accepted.active5xx, accepted.actingCalls, accepted.changed] == [1, 0, 1])
         for status in [nil, 500, 503] as [UInt16?] {
             #expect(words(compared(outcome(200, Stored()), outcome(status))) == ["fails fails 1"])
         }

@@ -29,7 +29,7 @@ struct ComparisonVerdictTests {
             traffic: [Difference] = [],
             calls: Int64 = 100,
             acting: Int64 = 50,
-            activeErrors: Int64 = 0,
+            active5xx: Int64 = 0,
             node: String = "reporting",
             accept: String = "",
             minCalls: Int64 = 5,
@@ -39,7 +39,7 @@ struct ComparisonVerdictTests {
             var inspection = base
             (inspection.differences, inspection.shown) = (found, shown)
             var newest = counts(traffic, node: node)
-            (newest.calls, newest.actingCalls, newest.activeErrors) = (calls, acting, activeErrors)
+            (newest.calls, newest.actingCalls, newest.active5xx) = (calls, acting, active5xx)
             var verdict = ComparisonVerdict(
                 inspection,
                 acceptance: Acceptance(
@@ -216,9 +216,25 @@ struct ComparisonVerdictTests {
             "a failing active version",
             hook,
             acting: 0,
-            activeErrors: 9,
+            active5xx: 9,
             "inconclusive",
             saying: "without --compare"
+        ),
+        Row("two failing versions", page, active5xx: 100, "inconclusive", saying: "0 of 5"),
+        Row(
+            "a first webhook",
+            Inspection(hasBaseline: false, canSuppress: true),
+            calls: 0,
+            acting: 0,
+            "promoted"
+        ),
+        Row(
+            "a finding and a lost node",
+            page,
+            found: [other("form")],
+            node: "lost",
+            "unhealthy form,nodes",
+            saying: "c1"
         ),
         Row("a lost node", tables, node: "lost", "inconclusive nodes", saying: "c1"),
         Row("a node that never ran it", hook, node: "loading", "inconclusive nodes"),

@@ -39,8 +39,12 @@ extension AdminService {
         let baseline: String = active != nil ? "version" : hasBuiltIn ? "built_in" : "none"
         let canSuppress: Bool =
             new.spec.kind == .http && new.spec.stagedEffects + (active?.spec.stagedEffects ?? 0) > 0
+        // A tenant's first page can have no shadow, but replaces the page of all tenants.
+        let local: String = FunctionName(name).local
+        let shared: FunctionVersion? = hasBuiltIn ? nil : deploys.runtime.state(local)?.version
+        let replaced: FunctionVersion? = active ?? shared
         let busy: String = "This node is too busy to compare the versions. Try again."
-        let isQueued: Bool = deploys.inspect(new, against: active) { [weak self] inspection in
+        let isQueued: Bool = deploys.inspect(new, against: replaced) { [weak self] inspection in
             self?.listener.complete(exchange) { answer in
                 guard let inspection else { return answer.unavailable(busy) }
                 answer.json { json in
@@ -87,7 +91,7 @@ extension AdminService {
         json.field("acting_calls", counts.actingCalls)
         json.field("skipped", counts.skipped)
         json.field("active_failed", counts.activeFailed)
-        json.field("active_5xx", counts.activeErrors)
+        json.field("active_5xx", counts.active5xx)
         json.field("outcomes", counts.outcomes)
         json.field("changed", counts.changed)
         json.objects("differences", counts.sorted) { json, entry in
@@ -131,7 +135,7 @@ extension JSONWriter {
         field("kind", inspection.kind)
         field("pair", inspection.pair)
         field("tables_only", inspection.isTablesOnly)
-        field("did_job", inspection.didJob)
+        field("has_acted", inspection.hasActed)
         sortedNames("shown", Array(inspection.shown))
         objects("findings", inspection.findings) { json, finding in
             json.members(of: finding.change)

@@ -106,7 +106,7 @@ extension Shape {
         "kind": words(["http", "check", "unsubscribe", "preferences"]),
         "baseline": words(["version", "built_in", "none"]), "active": text.orNull,
         "generation": count, "pair": text, "can_suppress": flag, "tables_only": flag,
-        "did_job": flag, "shown": list(text),
+        "has_acted": flag, "shown": list(text),
         "findings": list(
             object([
                 "kind": text, "direction": words(["less", "more", "fails", "other"]),

@@ -58,7 +58,9 @@ struct FixtureResult {
         call = CallOutcome(status: reply.response.status)
         var lines: [String] = []
         for effect in reply.effects {
-            guard let key = effect.fixtureKey else { continue }
+            guard let key = effect.fixtureKey,
+                reply.mayStopTransactional || !key.reason.blocks(.transactional)
+            else { continue }
             let one: SuppressionOutcome = SuppressionOutcome(
                 key,
                 unlessKnown: effect.unlessKnown,

@@ -24,25 +24,20 @@ package struct Inspector {
         guard let file = new.file, let artifact = try? Artifact(head: file),
             let guest = Guest.rehearsing(new.version), (activeGuest == nil) == (active == nil)
         else { return nil }
-        var inspector: Inspector = Inspector(
-            active: activeGuest,
-            new: guest,
-            kind: artifact.manifest.kind
-        )
-        // A tenant's first page replaces that of all tenants, which need not be the built-in one.
-        let isShared: Bool = FunctionName(new.version.spec.name).tenant == nil
-        let hasBuiltIn: Bool = inspector.kind == .check || inspector.kind != .http && isShared
+        let kind: FunctionKind = artifact.manifest.kind
+        var inspector: Inspector = Inspector(active: activeGuest, new: guest, kind: kind)
         // The fixtures of another kind of function mean nothing to this one.
-        if active.map({ $0.version.spec.kind == new.version.spec.kind })
-            ?? hasBuiltIn
-        {
+        if active.map({ $0.version.spec.kind == new.version.spec.kind }) ?? (kind != .http) {
             guard inspector.runFixtures() else { return nil }
         }
         var result: VersionInspection = inspector.result
-        result.kind = inspector.kind.rawValue
+        result.kind = kind.rawValue
         let replaced: [UInt8] = old?.bareDigest ?? Array((active?.version.digest ?? "").utf8)
         result.pair = artifact.pairHash(replacing: replaced)
-        guard let old, let active else { return result }
+        // The page of all tenants has its own manifest and tables.
+        guard let old, let active, old.manifest.spec.name == artifact.manifest.spec.name else {
+            return result
+        }
         result.isTablesOnly = artifact.differsOnlyInTables(from: old)
         result.findings += artifact.manifest.changes(from: old.manifest).map {
             .init(.manifest, $0)
@@ -93,25 +88,29 @@ package struct Inspector {
         let (old, own): (Set<String>, Set<String>) = (was.controls, now.controls)
         // A new way to opt out harms no recipient.
         if was.hasSameStatus(as: now), old != own, old.union([FormControls.optOut]) != own {
-            let lists: [String] = [old, own].map {
-                $0.isEmpty
-                    ? "nothing" : $0.sorted().map { LogRing.shown($0.utf8) }.joined(separator: ", ")
+            let changes: [String] = [
+                ("has no working button for", old.subtracting(own)),
+                ("has a new button for", own.subtracting(old)),
+            ].compactMap { verb, controls in
+                let names: [String] = controls.sorted().map { "`\(LogRing.shown($0.utf8))`" }
+                return names.isEmpty ? nil : "\(verb) \(names.joined(separator: ", "))"
             }
             let detail: String =
-                "on \(title), the active version's buttons post \(lists[0]) to the page's own "
-                + "URL, and the new one's post \(lists[1])"
+                "on \(title), the new version \(changes.joined(separator: ", and ")); a form must "
+                + "post its fields to the page's own URL"
             found.append(VersionInspection.Finding(.form, fixture: name, detail))
         }
         let lacking: String? = [new, active].compactMap { rehearsal.missingInput(of: $0?.version) }
             .first
         if let lacking, !found.isEmpty {
             let detail: String =
-                "\(title) lacks an input that the other version has under `\(lacking)`"
+                "the versions differ on \(title), but it lacks an input that the other version "
+                + "lists under `\(lacking)`"
             result.skipped.append((name, detail))
             return []
         }
         result.findings += found
-        if counts.actingCalls > 0 { result.didJob = true }
+        if counts.actingCalls > 0 { result.hasActed = true }
         return found.map(\.change)
     }
 }

@@ -17,7 +17,7 @@ package struct Difference: Sendable {
 
 /// What the stored versions show without traffic.
 package struct Inspection: Sendable {
-    /// False for a first version without a built-in function to compare it with.
+    /// False for a first `http` version and a tenant's first page, which can have no shadow.
     package var hasBaseline: Bool = true
     /// The generation of the activation that was inspected.
     package var generation: Int64 = 0
@@ -53,8 +53,10 @@ package struct ShadowCounts: Sendable {
     /// The calls in which either version suppressed, denied, postponed or capped.
     package var actingCalls: Int64 = 0
     package var skipped: Int64 = 0
-    /// The calls on which the active version crashed, timed out or returned a 5xx status.
-    package var activeErrors: Int64 = 0
+    /// Those of `calls` to which the active version responded with a 5xx status.
+    package var active5xx: Int64 = 0
+    /// The calls that were not compared because the active version crashed or timed out.
+    package var activeFailed: Int64 = 0
     package var outcomes: Int64 = 0
     /// The outcomes that differ in any way.
     package var changed: Int64 = 0
@@ -69,7 +71,8 @@ extension ShadowCounts {
         calls = row.number("calls")
         actingCalls = row.number("acting_calls")
         skipped = row.number("skipped")
-        activeErrors = row.number("active_failed") + row.number("active_5xx")
+        active5xx = row.number("active_5xx")
+        activeFailed = row.number("active_failed")
         outcomes = row.number("outcomes")
         changed = row.number("changed")
         differences = row.rows("differences").map(Difference.init)
@@ -91,15 +94,19 @@ extension Difference {
         example = row.text("detail")
         guard let call = row.row("example") else { return }
         example = "in traffic on \(call.text("node")) at \(call.text("time"))"
-        guard let status = call["active_status"] else { return }
-        let new: String? = call["new_status"].map {
-            "returned \($0) with \(call.number("new_suppressions"))"
+        func result(_ version: String) -> String? {
+            let stored: Int64 = call.number(version + "_suppressions")
+            return call[version + "_status"].map {
+                "returned \($0) with \(stored) suppression\(stored == 1 ? "" : "s")"
+            }
         }
-        let stored: Int64 = call.number("active_suppressions")
+        guard let active = result("active") else { return }
+        example += ": the active version \(active), and the new one \(result("new") ?? "crashed")"
+        guard let field = call["field"] else { return }
         example +=
-            ": the active version returned \(status) with \(stored) "
-            + "suppression\(stored == 1 ? "" : "s"), and the new one \(new ?? "crashed")"
-        if let field = call["field"] { example += "; they differ in `\(field)`" }
+            ["refuses", "fails"].contains(kind)
+            ? "; the node set that status because it refused a suppression's `\(field)`"
+            : "; they differ in `\(field)`"
     }
 }
 
@@ -120,7 +127,7 @@ extension QuellClient {
             isRule: row["kind"] == "check",
             canSuppress: row.flag("can_suppress"),
             changesOnlyTables: row.flag("tables_only"),
-            hasActed: row.flag("did_job"),
+            hasActed: row.flag("has_acted"),
             shown: row.texts("shown"),
             differences: row.rows("findings").map(Difference.init),
             skipped: row.rows("skipped").map { $0.text("detail") }

@@ -92,9 +92,11 @@ public struct SuppressionOutcome: Hashable, Sendable {
     func field(against others: [SuppressionOutcome]) -> String {
         let own: [SuppressionOutcome] = others.filter { $0.key.person == key.person }
         if let other = own.first(where: { $0.key == key }) {
-            return other.day != day ? "day" : "unless_known"
+            return other.day != day ? "day" : "unlessKnown"
         }
-        if own.contains(where: { $0.key.reason == key.reason }) { return "scope" }
+        if let other = own.first(where: { $0.key.reason == key.reason }) {
+            return other.key.scope.stream == key.scope.stream ? "topic" : "stream"
+        }
         if !own.isEmpty { return "reason" }
         // Each tenant hashes an address with its own key.
         guard let other = others.first(where: { $0.key.reason == key.reason }) else { return "" }
@@ -108,6 +110,8 @@ public struct CallOutcome: Sendable {
     public let status: UInt16?
     /// Each suppression with the reason that the function gave, which the node may change.
     public var suppressions: [SuppressionOutcome: Reason] = [:]
+    /// The field of a suppression for which the node replaces the status; usually empty.
+    public var refusedField: String = ""
 
     /// An outcome without suppressions.
     public init(status: UInt16?) { self.status = status }

@@ -18,7 +18,7 @@ public struct ShadowTally: Equatable, Sendable {
         public var activeCount: UInt32 = 0
         /// The number of the shadow's suppressions.
         public var newCount: UInt32 = 0
-        /// The field in which a suppression differs; empty if it is missing or new altogether.
+        /// The field in which a suppression differs or for which the node refuses it; may be empty.
         public var field: String = ""
     }
 
@@ -35,7 +35,7 @@ public struct ShadowTally: Equatable, Sendable {
     /// Those in which either version suppressed, denied, postponed or capped.
     public var actingCalls: UInt64 = 0
     /// Those that the active version answered with 5xx.
-    public var activeErrors: UInt64 = 0
+    public var active5xx: UInt64 = 0
     /// Calls for which the worker thread had no time or room, or on which the shadow timed out.
     public var skipped: UInt64 = 0
     /// Calls that were not compared because the active version crashed or timed out.
@@ -62,7 +62,7 @@ public struct ShadowTally: Equatable, Sendable {
         let either: Int = active.suppressions.count + added.count
         calls += 1
         if either > 0 { actingCalls += 1 }
-        if active.fails { activeErrors += 1 }
+        if active.fails { active5xx += 1 }
         outcomes += UInt64(max(either, 1))
         changed += UInt64(max(lost.count + added.count, active.succeeds == new.succeeds ? 0 : 1))
         func example(_ field: String = "") -> Example {
@@ -75,8 +75,10 @@ public struct ShadowTally: Equatable, Sendable {
                 field: field
             )
         }
-        if active.succeeds, new.fails { return count(.fails, example()) }
-        if active.succeeds != new.succeeds { count(new.succeeds ? .accepts : .refuses, example()) }
+        if active.succeeds, new.fails { return count(.fails, example(new.refusedField)) }
+        if active.succeeds != new.succeeds {
+            count(new.succeeds ? .accepts : .refuses, example(new.refusedField))
+        }
         for one in lost {
             guard let reason = active.suppressions[one] else { continue }
             count(.loses(reason), example(one.field(against: added)))
@@ -115,6 +117,6 @@ public struct ShadowTally: Equatable, Sendable {
 
     /// The plain counts, in their order in a `ShadowReport`.
     static var totals: [WritableKeyPath<ShadowTally, UInt64>] {
-        [\.calls, \.actingCalls, \.activeErrors, \.skipped, \.activeFailed, \.outcomes, \.changed]
+        [\.calls, \.actingCalls, \.active5xx, \.skipped, \.activeFailed, \.outcomes, \.changed]
     }
 }

@@ -26,7 +26,7 @@ public struct VersionInspection: Sendable {
     /// Both versions have the same code and manifest, apart from their tables.
     public var isTablesOnly: Bool = false
     /// On some fixture, either version suppressed, denied, postponed or capped.
-    public var didJob: Bool = false
+    public var hasActed: Bool = false
     /// The kinds that do more, and occur on a new fixture with an expected response.
     public var shown: Set<String> = []
     /// The differences.

@@ -83,7 +83,8 @@ def test_an_unknown_stream_is_a_refusal_and_leaves_no_trace(cluster, tmp_path):
     assert {one["kind"]: one["count"] for one in counts["differences"]} == {
         "adds_unsubscribe": 2, "loses_unsubscribe": 1, "refuses": 1}
     example = counts["differences"][1]["example"]
-    assert (example["node"], example["new_status"], example["field"]) == ("n1", 404, "scope")
+    assert (example["node"], example["new_status"], example["field"]) == ("n1", 404, "stream")
+    assert counts["differences"][2]["example"]["field"] == "stream"
     assert reader not in json.dumps(counts)
     assert Api(cluster.node).decision(other) == "allow"
     assert 'outcome="widened"} 1' not in admin(cluster, cluster.node, path="/metrics").text
@@ -109,7 +110,7 @@ def test_a_fixture_that_lacks_an_input_is_skipped(cluster, tmp_path):
     found = inspection(cluster, folder)
     assert [one["kind"] for one in found["findings"]] == found["shown"] == ["allow_to_deny"]
     assert len(found["skipped"]) == 1 and "`sees`" in found["skipped"][0]["detail"]
-    assert found["did_job"] and not found["tables_only"]
+    assert found["has_acted"] and not found["tables_only"]
 
 
 @pytest.mark.parametrize(("old", "new", "key"), [

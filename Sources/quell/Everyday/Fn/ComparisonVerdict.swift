@@ -107,19 +107,25 @@ struct ComparisonVerdict {
         }
         guard overtime >= .zero, unheard.isEmpty || isLast else { return nil }
         let (refused, objections): (Set<String>, [String]) = refusals
+        let lacksNodes: Bool = !unheard.isEmpty && !accepted.contains("nodes")
+        let lack: String =
+            "these nodes did not report to the end, and may have seen a difference: "
+            + unheard.joined(separator: ", ")
         guard refused.isEmpty else {
-            return refusal(.unhealthy, objections, offering: ("If the change is intended", refused))
+            return refusal(
+                .unhealthy,
+                objections + (lacksNodes ? [lack] : []),
+                offering: ("If the change is intended", refused.union(lacksNodes ? ["nodes"] : []))
+            )
         }
-        guard unheard.isEmpty || accepted.contains("nodes") else {
-            let lack: String =
-                "these nodes did not report to the end, and may have seen a difference: "
-                + unheard.joined(separator: ", ")
-            let advice: String = "Try again; to do without their reports"
+        guard !lacksNodes else {
+            let advice: String = "Try again. To promote it without their reports"
             return refusal(.inconclusive, [lack], offering: (advice, ["nodes"]))
         }
         guard missingEvidence.isEmpty else { return refusal(.inconclusive) }
         var result: RolloutResult = RolloutResult(.promoted, counts.summary)
-        // A table's next loss may reach the voters before its count does.
+        // Without `force`, the voters refuse a shadow that has allowed a denied message. With new
+        // tables, that may happen after the last reading.
         result.permitsLoss =
             inspection.isRule && inspection.changesOnlyTables
             || differences.contains { $0.direction == "less" }
@@ -159,15 +165,19 @@ struct ComparisonVerdict {
         return (Set(refused.map(\.kind)), objections)
     }
 
+    /// The calls that count as evidence; two versions that both fail prove nothing.
+    private var evidence: Int64 {
+        min(inspection.canSuppress ? counts.actingCalls : .max, counts.calls - counts.active5xx)
+    }
+
     private var missingEvidence: [String] {
-        guard !inspection.changesOnlyTables else { return [] }
+        guard inspection.hasBaseline, !inspection.changesOnlyTables else { return [] }
         var missing: [String] = []
-        let calls: Int64 = inspection.canSuppress ? counts.actingCalls : counts.calls
-        if calls < minCalls {
+        if evidence < minCalls {
             let noun: String = inspection.canSuppress ? "calls with a suppression" : "calls"
             missing.append(
-                "too few \(noun) were compared (\(calls) of \(minCalls)): compare for longer, or "
-                    + "pass --min-calls 0 to rely on the fixtures"
+                "too few \(noun) were compared (\(evidence) of \(minCalls)): compare for longer, "
+                    + "or pass --min-calls 0 to rely on the fixtures"
             )
         }
         if inspection.canSuppress || inspection.isRule, !inspection.hasActed,
@@ -175,7 +185,7 @@ struct ComparisonVerdict {
         {
             let job: String =
                 inspection.isRule ? "denied, postponed or capped a message" : "stored a suppression"
-            missing.append("neither version \(job): add a fixture that does to `smoke`")
+            missing.append("neither version \(job): list a fixture for that case under `smoke`")
         }
         return missing
     }
@@ -186,11 +196,11 @@ struct ComparisonVerdict {
         offering offer: (advice: String, kinds: Set<String>)? = nil
     ) -> RolloutResult {
         var reasons: [String] = objections + missingEvidence
-        if counts.activeErrors * 2 > counts.calls || objections.isEmpty && counts.activeErrors > 0 {
+        let errors: Int64 = counts.active5xx + counts.activeFailed
+        if errors > evidence {
             reasons.append(
-                "the active version failed on \(Terminal.count(counts.activeErrors, "call")), "
-                    + "which leaves nothing to compare: in an emergency, run `quell fn deploy` "
-                    + "without --compare"
+                "the active version failed on \(Terminal.count(errors, "call")), where there was "
+                    + "nothing to compare: in an emergency, run `quell fn deploy` without --compare"
             )
         }
         var result: RolloutResult = RolloutResult(outcome, reasons.joined(separator: ". Also, "))

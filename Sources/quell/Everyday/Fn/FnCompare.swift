@@ -53,7 +53,6 @@ struct ShadowComparison {
             )
         }
         guard let inspection = found else { return try watch.refuse(.needsUpgrade([node])) }
-        guard inspection.hasBaseline else { return try activateFirst(inspection.generation) }
         var verdict: ComparisonVerdict = ComparisonVerdict(
             inspection,
             acceptance: watch.options.accept,
@@ -65,6 +64,7 @@ struct ShadowComparison {
         for reason in inspection.skipped { note("note: not compared: \(reason)") }
         var printed: Set<String> = []
         printNews(of: verdict, &printed)
+        guard inspection.hasBaseline else { return try activateFirst(inspection, verdict) }
         if let result = verdict.result(isLast: false) { return try watch.refuse(result) }
 
         ShadowComparison.catchInterruptions()
@@ -93,15 +93,27 @@ struct ShadowComparison {
         try watch.conclude(started.generation, result)
     }
 
-    private func activateFirst(_ generation: Int64) throws(Failure) {
+    /// Activates a version that can have no shadow, unless its inspection has found a difference.
+    private func activateFirst(_ inspection: Inspection, _ found: ComparisonVerdict) throws(Failure)
+    {
+        var verdict: ComparisonVerdict = found
+        verdict.observe(ShadowCounts(), overtime: .zero)
+        if let result = verdict.result(isLast: true), result.outcome != .promoted {
+            return try watch.refuse(result)
+        }
         let done: Deployment = try watch.deployer.change { client throws(ClientError) in
             try client.activateFunction(
                 packed.name,
                 digest: packed.digest,
-                watch.guarded(generation)
+                watch.guarded(inspection.generation)
             )
         }
-        watch.report(done, RolloutResult(.promoted, "no version was active, so none was compared"))
+        // Of these functions, only a page can belong to a tenant.
+        let reason: String =
+            packed.name.contains("/")
+            ? "it is the tenant's first page, so only its fixtures and forms were compared"
+            : "no version was active, so none was compared"
+        watch.report(done, RolloutResult(.promoted, reason))
     }
 
     /// Prints each finding, one example of each kind in traffic, and the absent nodes, once each.
@@ -115,7 +127,8 @@ struct ShadowComparison {
         }
         for node in verdict.counts.nodes {
             switch node.state {
-            case "lost": Terminal.noteOnce("warning: \(node.name) crashed or is cut off")
+            case "lost":
+                Terminal.noteOnce("warning: \(node.name) has crashed or restarted, or is cut off")
             case "stopped", "unreachable":
                 Terminal.noteOnce("note: not waiting for \(node.name), which is \(node.state)")
             default: break

@@ -135,8 +135,9 @@ struct Deployment {
                         + "\(trial.digest.prefix(12))\(trial.regionWords)"
             }
             let version: String = digest == first ? "its built-in version" : "version \(digest)"
-            let state: String =
-                digest == "serves no more" ? "is deactivated" : "now runs \(version)"
+            let (absent, runs): (String, String) =
+                failure == nil ? ("is deactivated", "now runs") : ("has no active version", "runs")
+            let state: String = digest == "serves no more" ? absent : "\(runs) \(version)"
             print(
                 "\(activated.name) \(state)\(share ?? "") (took \(millis) ms)",
                 piped:
@@ -375,9 +376,10 @@ struct FnDeploy: ParsableCommand {
             deploy it without these flags, unless it is a rule, `preferences` or `unsubscribe`.
 
             With --compare, the command runs the version as a shadow on all nodes, compares what \
-            both versions store and decide, and then promotes or ends it. Doing more needs a \
-            fixture; doing less, or changing over a fifth of the outcomes, needs --accept. Exit \
-            code 1: a difference has not passed. 75: calls or reports were missing.
+            both versions store and decide, and then promotes or ends it. Stopping more mail needs \
+            a fixture that shows it. Stopping less, or changing over a fifth of the suppressions \
+            or decisions, needs --accept. Exit code 1: a difference has not passed. 75: calls or \
+            reports were missing.
 
             With --watch, the command runs a canary (10% unless --canary is given), and then \
             promotes or ends it. Exit code 1: the canary was unhealthy. 75: it had too few calls, \

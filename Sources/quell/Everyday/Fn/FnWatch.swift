@@ -29,7 +29,10 @@ struct RolloutOptions: ParsableArguments {
         help: "Run a canary for this time, such as 5m, and then promote or end it."
     )
     var watch: String?
-    @Option(name: .long, help: "Calls that --compare or --watch requires. (default: 5 and 20)")
+    @Option(
+        name: .long,
+        help: "Calls that a promotion requires. (default: 5 for --compare, 20 for --watch)"
+    )
     var minCalls: Int64?
 
     var duration: Duration? {
@@ -45,7 +48,7 @@ struct RolloutOptions: ParsableArguments {
         }
         if let minCalls, duration == nil || minCalls < (compare == nil ? 1 : 0) {
             throw ValidationError(
-                "--min-calls needs --watch, and a number of at least 1; with --compare, 0 is valid"
+                "--min-calls needs --watch and at least 1, or --compare and at least 0"
             )
         }
         if accept != nil, compare == nil { throw ValidationError("--accept needs --compare") }
@@ -87,7 +90,7 @@ struct RolloutWatch {
         /// The time from the planned end to the query; negative before the end.
         let overtime: Duration
         /// The wait for the last reports is over.
-        let isLast: Bool
+        var isLast: Bool
     }
 
     /// How long the last reports may take: twice the time in which a silent node is disconnected.
@@ -106,7 +109,7 @@ struct RolloutWatch {
         throw Failure(
             .usage,
             "\(packed.name) has a grant, and the platform's events reach no canary; an admin can "
-                + "deploy it with --keep-grant in place of --watch, and add --compare"
+                + "deploy it with --compare and --keep-grant in place of --watch"
         )
     }
 
@@ -240,6 +243,7 @@ struct RolloutWatch {
         isInterrupted: () -> Bool = { false },
         judge: (Poll) -> RolloutResult?
     ) -> RolloutResult {
+        var last: Poll?
         for round in Polling(for: duration + RolloutWatch.reportWait, every: .milliseconds(500)) {
             let (overtime, isLast): (Duration, Bool) = (round.elapsed - duration, round.isLate)
             let found: FunctionListing? = try? listing()
@@ -253,20 +257,22 @@ struct RolloutWatch {
             guard row.generation == generation, row.trial?.digest == packed.digest,
                 row.granted == nil || keepsGrant, let results = row.results
             else { return .overtaken }
-            let judged: RolloutResult? = judge(
-                Poll(
-                    node: found.node,
-                    row: row,
-                    results: results,
-                    overtime: overtime,
-                    isLast: isLast
-                )
+            last = Poll(
+                node: found.node,
+                row: row,
+                results: results,
+                overtime: overtime,
+                isLast: isLast
             )
+            let judged: RolloutResult? = last.flatMap(judge)
             if judged?.outcome != .unhealthy, isUnhealthy(row, isOver: overtime >= .zero) {
                 return RolloutResult(.unhealthy, results.text("summary"))
             }
             if let judged { return judged }
         }
+        // An older reading can explain a refusal, but cannot justify a promotion.
+        last?.isLast = true
+        if let judged = last.flatMap(judge), judged.outcome != .promoted { return judged }
         return RolloutResult(.inconclusive, "the cluster returned no results")
     }
 
