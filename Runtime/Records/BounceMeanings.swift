@@ -19,10 +19,15 @@ extension BounceStatus {
     /// Quell also reads the reply's wording: Yahoo reports a missing mailbox with 552.
     func meaning(storedAs reason: Reason) -> String {
         let isHard: Bool = reason == .hardBounce
-        guard isHard != reportsInvalidAddress else { return standardMeaning }
+        guard !fitsBothKinds, isHard != reportsInvalidAddress else { return standardMeaning }
         let finding: String =
             isHard ? "the mailbox or its domain does not exist" : "the failure may be temporary"
         return "\(finding); the code alone means: \(standardMeaning)"
+    }
+
+    /// The code says that the mailbox cannot be reached, and not for how long.
+    private var fitsBothKinds: Bool {
+        raw < 1_000 ? [550, 551, 553].contains(raw) : subject == 4 && raw % 1_000 == 4
     }
 
     private var reportsInvalidAddress: Bool {

@@ -58,6 +58,7 @@ def test_the_most_specific_code_is_kept(
 @pytest.mark.parametrize("reply, meaning", [
     ("550 5.1.1 user unknown", "the mailbox does not exist"),
     ("552 5.2.2 over quota", "the mailbox is full"),
+    ("550 user unknown", "the mailbox is unavailable"),
     ("552 1 Requested mail action aborted, mailbox not found",
      "the mailbox or its domain does not exist; the code alone means: there is not enough storage"),
     ("450 4.1.1 user unknown",
