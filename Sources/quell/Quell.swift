@@ -92,6 +92,7 @@ import NodeConfig
                 if !text.isEmpty { Swift.print(text) }
                 Glibc.exit(0)
             }
+            Check.removeEarlierResults(despite: tree.arguments)
             if let complaint = tree.complaint { end(code.rawValue, "quell: \(complaint)") }
             let message: String = fullMessage(for: error)
             // The parser would suggest an option of similar length, such as --all.

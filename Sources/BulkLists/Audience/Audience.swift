@@ -164,10 +164,13 @@ struct AudienceFiles {
     static let rulesName: String = "by-rule.csv"
     private static let allNames: [String] = names + [rulesName]
     private static let bufferBytes = 65_536
+    /// How long a pipe's writer has to open `may-send.txt` before that file is deleted.
+    private static let writerMillis: Int32 = 1_000
     /// Above people with several addresses; who is asked about again needs all of them.
     private static let header = "email,other emails"
 
     private let folder: String
+    private let input: String
     private var files: [FileHandle] = []
     private var lines = [Data(), Data(), Data(), Data()]
     private var hasRules: Bool = false
@@ -178,6 +181,9 @@ struct AudienceFiles {
     private var denied: Set<Int> = []
 
     /// Deletes what an earlier run left in a folder, unless it is the list; `-` is standard input.
+    ///
+    /// A pipe may be fed from any of these files. It therefore costs only `may-send.txt`, and
+    /// `finish` replaces the others.
     static func removeAll(in folder: String, except list: String) throws(Failure) {
         let input: String = list == "-" ? "/dev/stdin" : list
         let paths: [String] = allNames.map { "\(folder)/\($0)" }
@@ -188,7 +194,16 @@ struct AudienceFiles {
             throw Failure(.usage, "\(list): --into would overwrite it; choose another directory")
         }
         let disk: FileManager = FileManager.default
-        for old in paths + parts where disk.fileExists(atPath: old) && !Files.isSame(old, input) {
+        var status: stat = stat()
+        let isPipe: Bool =
+            (unsafe stat(input, &status)) == 0
+            && [S_IFIFO, S_IFSOCK].contains(status.st_mode & S_IFMT)
+        if isPipe, disk.fileExists(atPath: paths[0]), Files.isSame(input, "/dev/stdin") {
+            var pipe: pollfd = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+            _ = unsafe poll(&pipe, 1, writerMillis)
+        }
+        let earlier: [String] = (isPipe ? [paths[0]] : paths) + parts
+        for old in earlier where disk.fileExists(atPath: old) && !Files.isSame(old, input) {
             do { try disk.removeItem(atPath: old) } catch {
                 throw Failure(.configuration, "\(folder): cannot be written; check the folder")
             }
@@ -197,10 +212,12 @@ struct AudienceFiles {
 
     /// - Parameters:
     ///   - folder: made if it is not there.
+    ///   - list: the file that is read.
     ///   - columns: the attributes that the next run needs too.
     /// - Throws: a folder that cannot be written.
-    init(_ folder: String, columns: [AttributeColumn]) throws(Failure) {
+    init(_ folder: String, from list: String, columns: [AttributeColumn]) throws(Failure) {
         self.folder = folder
+        input = list == "-" ? "/dev/stdin" : list
         self.columns = columns
         let paths = AudienceFiles.allNames.map { "\(folder)/\($0)" }
         let disk = FileManager.default
@@ -333,7 +350,11 @@ struct AudienceFiles {
             if !denied.isEmpty { try removeDenied() }
             for (name, file) in zip(AudienceFiles.allNames, files) {
                 guard hasRules || name != AudienceFiles.rulesName else {
-                    try FileManager.default.removeItem(atPath: "\(folder)/\(name).part")
+                    let old: String = "\(folder)/\(name)"
+                    try FileManager.default.removeItem(atPath: old + ".part")
+                    if FileManager.default.fileExists(atPath: old), !Files.isSame(old, input) {
+                        try FileManager.default.removeItem(atPath: old)
+                    }
                     continue
                 }
                 try file.synchronize()

@@ -121,13 +121,30 @@ struct Check: ParsableCommand {
         return MessageAttributes(all)
     }
 
+    /// The two options that say what a failed run must delete, and what it must keep.
+    private struct Paths: ParsableArguments {
+        @Option var file: String?
+        @Option var into: String?
+        @Argument(parsing: .allUnrecognized) var others: [String] = []
+    }
+
+    /// Deletes an earlier run's results if these invalid arguments are a check with `--into`.
+    static func removeEarlierResults(despite arguments: [String]) {
+        guard arguments.first == configuration.commandName,
+            let paths = try? Paths.parse(Array(arguments.dropFirst())),
+            let file = paths.file, let into = paths.into
+        else { return }
+        do throws(Failure) {
+            try AudienceCheck.removeEarlierResults(in: into, except: file)
+        } catch { note("quell: \(error.description)") }
+    }
+
     func run() throws {
         if let file, let into { try AudienceCheck.removeEarlierResults(in: into, except: file) }
         let doors = try target.publicDoors()
         if let file {
-            let list: ListFile = try ListFile(file, choice)
+            let list: ListFile = try ListFile(file, choice, storesPipe: rows.strict)
             defer { withExtendedLifetime(list) {} }
-            if rows.strict { try list.storePipe() }
             return try ask(doors, list.path)
         }
         let asked = try Given.addresses(addresses, file: file).map(\.text)

@@ -170,10 +170,9 @@ struct Import: ParsableCommand {
         if let undo = ImportUndoByID(self) { return try undo.run() }
         guard path != nil else { throw ValidationError("Missing expected argument '<file>'") }
         if let service { return try importList(of: service) }
-        let list: ListFile = try ListFile(file, choice)
+        let list: ListFile = try ListFile(file, choice, storesPipe: rows.strict || contacts)
         defer { withExtendedLifetime(list) {} }
         if let match { try list.match(match) }
-        if rows.strict || contacts { try list.storePipe() }
         path = list.path
         let options: ImportOptions = try options(file: file, stream: stream, topic: topic)
         if dryRun {

@@ -13,7 +13,11 @@ struct ListChoice: ParsableArguments {
 
 extension ListFile {
     /// Opens the sheet or entry that the flags choose.
-    convenience init(_ path: String, _ choice: ListChoice) throws(Failure) {
-        try self.init(path, choice: (choice.sheet, choice.entry))
+    convenience init(
+        _ path: String,
+        _ choice: ListChoice,
+        storesPipe: Bool = false
+    ) throws(Failure) {
+        try self.init(path, choice: (choice.sheet, choice.entry), storesPipe: storesPipe)
     }
 }

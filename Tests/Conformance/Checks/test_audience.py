@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -150,11 +151,14 @@ def check_in_shell(api, folder, command):
 
 @pytest.mark.parametrize("command", [
     "CHECK --file list", "CHECK --file - < list", "cat list | CHECK --strict --file -",
-    "gzip < list | CHECK --strict --file -", "CHECK --strict --file <(cat list)"])
+    "gzip < list | CHECK --strict --file -", "CHECK --strict --file <(cat list)",
+    "CHECK --strict --file <(cat list.zip)"])
 def test_a_later_row_denies_an_earlier_one(api, tmp_path, command):
     stays, left = address(), address()
     (tmp_path / "list").write_text(
         f"email,status\n{left},subscribed\n{stays},subscribed\n{left},unsubscribed\n")
+    with zipfile.ZipFile(tmp_path / "list.zip", "w") as archive:
+        archive.write(tmp_path / "list", "list.csv")
     done = check_in_shell(api, tmp_path, command)
     assert done.returncode == 1, done
     assert (tmp_path / "split" / NAMES[0]).read_text().split() == [stays]
@@ -162,7 +166,11 @@ def test_a_later_row_denies_an_earlier_one(api, tmp_path, command):
 
 @pytest.mark.parametrize("command, kept", [
     ("CHECK --file absent", []), ("CHECK --file cut.xlsx", []), ("CHECK --file list --sheet 2", []),
-    ("cat cut.xlsx | CHECK --file -", []), ("CHECK --file list --cluster absent", []),
+    ("CHECK --file list --cluster absent", []), ("CHECK --where '' --file list", []),
+    ("CHECK --unknown 1 --file=split/ask-again.txt", NAMES[2:]),
+    ("cat cut.xlsx | CHECK --file -", NAMES[1:]),
+    ("cat split/ask-again.txt | CHECK --file - --cluster absent", NAMES[1:]),
+    ("while test -e split/may-send.txt; do sleep 0.1; done | CHECK --file -", NAMES[1:]),
     ("CHECK --file split/ask-again.txt --sheet 2", NAMES[2:]),
     ("CHECK --file - --sheet 2 < split/may-send.txt", NAMES[:1])])
 def test_a_failed_run_deletes_earlier_results_but_not_its_input(api, tmp_path, command, kept):
@@ -171,3 +179,16 @@ def test_a_failed_run_deletes_earlier_results_but_not_its_input(api, tmp_path, c
     assert check_in_shell(api, tmp_path, "CHECK --file list").returncode == 0
     assert check_in_shell(api, tmp_path, command).returncode > 2
     assert [name for name in NAMES if (tmp_path / "split" / name).exists()] == list(kept)
+
+
+def test_a_pipe_may_be_fed_from_the_earlier_results(api, tmp_path):
+    first, again = address(), address()
+    (tmp_path / "split").mkdir()
+    for name in (*NAMES, "by-rule.csv"):
+        (tmp_path / "split" / name).write_text(again + "\n")
+    done = check_in_shell(
+        api, tmp_path, f"(echo {first}; while test -e split/may-send.txt; do sleep 0.1; done; "
+        "cat split/ask-again.txt) | CHECK --file -")
+    assert done.returncode == 0, done
+    assert {path.name: path.read_text().split() for path in (tmp_path / "split").iterdir()} == {
+        NAMES[0]: [first, again], NAMES[1]: [], NAMES[2]: []}
