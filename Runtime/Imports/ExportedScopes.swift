@@ -93,6 +93,6 @@ extension ImportService {
             atSeconds: seconds,
             copyScope: target
         )
-        if !staysRejected { session.count(outcome, line: row.line, isAgain: true) }
+        if !staysRejected { session.count(outcome, of: second) }
     }
 }

@@ -167,6 +167,11 @@ extension ImportSession {
         json.field("stops_transactional", transactional)
         // Also with a count of 0: it tells the caller that this node knows the parameter.
         json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed)
+        if objections != (0, 0, 0) {
+            json.field("objections_accepted", objections.accepted)
+            json.field("objections_already", objections.already)
+            json.field("objections_skipped", objections.skipped)
+        }
         if plan.takesDomainRules { json.field("domain_rules", domainRulesCount) }
         if let copies = plan.copiesRows { json.field("copy_to_stream", copies) }
         if plan.isOfEssential { json.field("essential", true) }

@@ -251,7 +251,7 @@ package final class ImportService {
                 session.batch.removeAll()
                 return stop(session, "This node is out of contact, and may lack a row's topic.")
             }
-            session.count(outcome, line: row.line, isAgain: row.isAlternative)
+            session.count(outcome, of: row)
             if row.scope != nil, session.plan.undo == nil {
                 copyToStream(row, session.people[at], session, tenant, atSeconds: seconds)
             }
@@ -313,7 +313,7 @@ package final class ImportService {
                 let own: Scope? = try? tenant.scope(named: names, in: session.batch.text)
                 scope = copyScope ?? own ?? guessedScope(of: row, session, tenant)
                 if scope == nil { return .refused(.unknownScope) }
-                if own == nil, !row.isAlternative { session.unknownScopes.add(line: row.line) }
+                if own == nil, !row.isContinuation { session.unknownScopes.add(line: row.line) }
             }
             if let record = scope.map({ session.resolve(reason, in: $0, tenant) }) {
                 (scope, reason) = (record.scope, record.reason)
@@ -349,7 +349,7 @@ package final class ImportService {
         let latest: UInt64 = max(millis, row.person?.latestMillis ?? 0)
         var consent: LaterConsent = (try? laterConsent(key, after: latest)) ?? .absent
         if consent == .whole, session.plan.skipsResubscribed {
-            if !row.isAlternative { session.resubscribed.add(line: row.line) }
+            if !row.isContinuation { session.resubscribed.add(line: row.line) }
             return .skipped
         }
         // An import stores only the oldest date, so it may stand for a later opt-out as well.
@@ -533,7 +533,9 @@ package final class ImportService {
         guard session.exceptions.isEmpty, session.inFlight.isEmpty else { return }
         imports[session.exchange] = nil
         jobs[session.exchange] = nil
-        let suppressed = session.accepted + session.already
+        // A row may have stored only its objection.
+        let objectionsCount: Int = session.objections.accepted + session.objections.already
+        let suppressed = max(session.accepted + session.already, objectionsCount)
         let identity = session.plan.identifies ? identity(of: session.plan.tenant) : nil
         if identity == nil || session.needsChoice, let (line, why) = session.fatal {
             // Not read to its end, which a caller that looks at the status alone must see.
@@ -610,9 +612,13 @@ extension Call {
         options.refusesDryRun = true
         options.isVerbatim = try isSwitchedOn("verbatim")
         options.takesAll = try isSwitchedOn("all")
-        options.hasContacts = try isSwitchedOn("contacts")
-        guard !options.hasContacts || !options.takesAll else {
-            throw Refused(.badRequest, "`all` would suppress the subscribers among the `contacts`.")
+        options.hasSubscribers = try isSwitchedOn("contacts")
+        guard !options.hasSubscribers || !options.takesAll else {
+            throw Refused(
+                .badRequest,
+                "`contacts` says that the list has subscribers, whom `all` would suppress. "
+                    + "Leave out `all`."
+            )
         }
         options.allowsErasure = try isSwitchedOn("allow_erasure")
         options.isStrict = try isSwitchedOn("strict")

@@ -186,6 +186,9 @@ final class ImportSession {
     private(set) var needsChoice = false
     /// What became of the last row.
     private var last = RowOutcome.skipped
+    /// What became of the objections that rows show beside their own reasons, and of the last one.
+    private(set) var objections: (accepted: Int, already: Int, skipped: Int) = (0, 0, 0)
+    private var lastObjection: RowOutcome = .skipped
     /// The line behind which nothing was read, and why.
     var fatal: (line: Int, why: String)?
     /// Some rows are of an export of our own.
@@ -310,9 +313,11 @@ final class ImportSession {
 
     /// Counts a row once, by the best that became of any spelling of its address.
     ///
-    /// `isAgain` for another spelling of the row before.
-    func count(_ outcome: RowOutcome, line: Int, isAgain: Bool) {
-        if isAgain {
+    /// A row's objection is counted separately.
+    func count(_ outcome: RowOutcome, of row: ListRow) {
+        if row.isObjection { return count(objection: outcome, of: row) }
+        let line: Int = row.line
+        if row.isAlternative {
             switch (last, outcome) {
             case (.refused, .already), (.refused, .accepted):
                 invalid -= 1
@@ -328,6 +333,25 @@ final class ImportSession {
         case .skipped: skipped.add(line: line)
         case .postponed: break
         case .refused(let why): reject(line, why.description)
+        }
+    }
+
+    /// A rejected objection rejects its row, unless that is rejected already.
+    private func count(objection outcome: RowOutcome, of row: ListRow) {
+        if row.isAlternative {
+            switch (lastObjection, outcome) {
+            case (.refused, .already), (.refused, .accepted): break
+            case (.already, .accepted): objections.already -= 1
+            default: return
+            }
+        }
+        lastObjection = outcome
+        switch (last, outcome) {
+        case (_, .accepted): objections.accepted += 1
+        case (_, .already): objections.already += 1
+        case (_, .skipped): objections.skipped += 1
+        case (.refused, .refused), (_, .postponed): break
+        case (_, .refused(let why)): reject(row.line, why.description)
         }
     }
 

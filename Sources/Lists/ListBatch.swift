@@ -22,9 +22,11 @@ public struct ListRow: Equatable, Sendable {
     ///
     /// Well-formed UTF-8, no blanks around it, and not yet known to be an address.
     public let address: Range<Int>
-    /// A second spelling of the person before it, in case that is who was meant, or a second reason
-    /// from the same row: suppress both, count one.
+    /// A second spelling of the person before it, in case that is who was meant: suppress both,
+    /// count one.
     public var isAlternative: Bool = false
+    /// The opt-out, complaint or block that the row before shows beside its own reason.
+    public var isObjection: Bool = false
     /// Why; nil when the row gives no reason that can be read.
     public let reason: Reason?
     /// When the person opted out, in milliseconds since 1970; nil when the row does not say.
@@ -41,6 +43,9 @@ public struct ListRow: Equatable, Sendable {
     public var scope: ExportedScope?
     /// Where the cells of `ListOptions.attributeColumns` lie; `AttributeCells` reads them.
     public var attributes: Range<Int>?
+
+    /// Whether this is a further record for the person before it.
+    public var isContinuation: Bool { isAlternative || isObjection }
 
     /// Whether Quell wrote the row, so that it expires only if it says when.
     public var isExported: Bool { person != nil || scope != nil }
@@ -172,6 +177,7 @@ public struct ListBatch: Sendable {
                 line: row.line,
                 address: copy(row.address),
                 isAlternative: row.isAlternative,
+                isObjection: row.isObjection,
                 reason: row.reason,
                 createdAtMillis: row.createdAtMillis,
                 untilMillis: row.untilMillis,

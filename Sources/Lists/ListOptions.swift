@@ -61,7 +61,7 @@ public struct ListOptions: Sendable {
     /// Every row is an opt-out; in an audience, no unknown value is one.
     public var takesAll: Bool = false
     /// The list also contains subscribers, so a row without a state is no opt-out, but an error.
-    public var hasContacts: Bool = false
+    public var hasSubscribers: Bool = false
     /// Rows with one of these values are opt-outs, and so are rows that another column stops.
     public var conditions: [ListCondition] = []
     /// Columns that are not read, by name or number from 1; in JSON, by path.

@@ -70,6 +70,11 @@ public struct ListParser: Sendable {
         mayBeDryRun && dryRun?.readBytes ?? 0 < ListLimits.heldObjectBytes && !isSourceFinished
     }
 
+    /// Whether the last batch ended between two records of one person.
+    public var isWithinPerson: Bool {
+        spilledStart < spilled.rows.count && spilled.rows[spilledStart].isContinuation
+    }
+
     /// Bytes kept of text whose rows have not come out.
     public var heldBytes: Int { held.count - heldStart }
 

@@ -127,8 +127,8 @@ extension ListStates {
         guard isAmbiguous else { return nil }
         let open: [StateColumn] = active.filter(needsChoice(column:))
             .prefix(ListLimits.namedColumns).map { columns[$0] }
-        if stateless.count > 0, !open.contains(where: \.findings.hasUnknown) {
-            return .needsChoice(statelessRefusal(isWhole: isWhole))
+        if withoutState.count > 0, !open.contains(where: \.findings.hasUnknown) {
+            return .needsChoice(missingStateRefusal(isWhole: isWhole))
         }
         if open.isEmpty { return blockListDoubt.map { .needsChoice($0) } }
         let parts: [String] = open.map { column in
@@ -161,11 +161,11 @@ extension ListStates {
         var ignored: String = ""
         if options.isAudience {
             all += "none of these values is an opt-out"
-        } else if options.hasContacts {
+        } else if options.hasSubscribers {
             all = ""
         } else {
             all += "every row is an opt-out, which suppresses them all"
-            if !isChosen { ignored = "; rows that then show no subscription are suppressed" }
+            if !isChosen { ignored = ", which would suppress the rows that then show no state" }
         }
         return .needsChoice(
             "cannot tell which rows are opt-outs: \(among)\(parts.joined(separator: "; ")). "
@@ -177,18 +177,20 @@ extension ListStates {
     }
 
     /// Why a list of contacts is refused for its rows without a state.
-    private func statelessRefusal(isWhole: Bool) -> String {
-        let kinds: [StateRole.Kind] = [.status, .stopsIfYes, .allowsIfYes, .stopDate, .stopReason]
-        let names: [String] = active.map { columns[$0] }
+    private func missingStateRefusal(isWhole: Bool) -> String {
+        let kinds: [StateRole.Kind] = [
+            .status, .region, .stopsIfYes, .allowsIfYes, .stopDate, .stopReason,
+        ]
+        let names: [String] = active.filter { !soundColumns.contains($0) }.map { columns[$0] }
             .filter { kinds.contains($0.role.kind) || !$0.wanted.isEmpty }
             .prefix(ListLimits.namedColumns).map { "`\($0.name)`" }
         let cause: String =
             names.isEmpty
             ? "Quell finds no column that shows one"
-            : "there, \(names.joined(separator: ", ")) \(names.count == 1 ? "is" : "are") empty "
-                + "or not recognized"
+            : "in that line, \(names.joined(separator: ", ")) \(names.count == 1 ? "is" : "are") "
+                + "empty or not recognized"
         return "\(options.spelled("contacts")) needs a subscription state in every row, but line "
-            + "\(stateless.firstLine) has none (\(stateless.count) of "
+            + "\(withoutState.firstLine) has none (\(withoutState.count) of "
             + "\(isWhole ? "" : "the first ")\(rows(rowsCount))): \(cause). Check the export for a "
             + "missing, empty or renamed column. If a column that is filled in every row shows who "
             + "opted out, pass \(options.spelled("where", "COLUMN=VALUE")) for each such value"
@@ -202,7 +204,7 @@ extension ListStates {
         guard selected.isEmpty else {
             return selected.contains { columns[$0].values.allSatisfy(columns[$0].isLikelyOptOut) }
         }
-        return !isChosen && !options.hasContacts
+        return !isChosen && !options.hasSubscribers
             && !active.contains { !open.contains($0) && columns[$0].findings.hasAllow }
     }
 
@@ -257,9 +259,14 @@ extension ListStates {
             column.conditions("only", options, for: { $0.state.verdict == .allow })
             ?? column.condition("only", options, "true")
         let left: String = column.inactiveConditions(options)
+        func caution(ifAll verdict: CellState.Verdict) -> String {
+            let isAll: Bool = column.values.allSatisfy { $0.state.verdict == verdict }
+            return isAll && !options.isAudience ? ", which would suppress every row" : ""
+        }
         return "`\(column.name)` has two readings. In a list of contacts, which Quell assumes by "
-            + "default, the inactive rows are the opt-outs: pass \(left) to confirm that. In a "
-            + "block list, the active rows are the opt-outs: pass \(blocked)"
+            + "default, the inactive rows are the opt-outs: pass \(left) to confirm that"
+            + "\(caution(ifAll: .stop)). In a block list, the active rows are the opt-outs: pass "
+            + blocked + caution(ifAll: .allow)
     }
 
     fileprivate var decisions: [ListReport.Decision] {
@@ -401,7 +408,6 @@ extension PeopleReader {
             "the end date is not kept, even if it has passed, so the suppression is permanent. "
                 + "Only the reasons `soft_bounce` and `pause` expire"
         )
-        warn(objections, "the row's opt-out, complaint or block is stored as a second record")
         warn(skippedEntries, CSVTable.skippedEntryWarning)
         warn(
             widened,

@@ -471,6 +471,7 @@ extension Shape {
             "unknown_scopes": tally, "imported_after_consent": tally,
             "tenant_streams": list(object(["name": text, "essential": flag])),
             "expiring": tally, "stops_transactional": tally, "exceptions": tally,
+            "objections_accepted": count, "objections_already": count, "objections_skipped": count,
             "warnings": list(text),
             "decisions": list(
                 object([

@@ -29,11 +29,13 @@ struct ImportProgress: Codable, Equatable {
     var resubscribed = LeftOut()
     /// The streams written for an address export; optional, because earlier journals lack it.
     var streams: Set<String>?
+    /// Nil if no row had an objection beside its own reason.
+    var objections: ObjectionCounts?
     /// Which rows these were: a long list is not sent in the order of its lines.
     var rowsSum: UInt64 = 0
 
-    /// People who are suppressed now.
-    var people: Int { accepted + already }
+    /// People who are suppressed now; a row may have stored only its objection.
+    var people: Int { max(accepted + already, objections.map { $0.accepted + $0.already } ?? 0) }
 
     mutating func add(_ piece: ListPiece, _ answer: ImportAnswer) {
         rows += piece.count
@@ -52,6 +54,13 @@ struct ImportProgress: Codable, Equatable {
         transactional.add(answer.transactional)
         resubscribed.add(answer.resubscribed)
         streams = answer.streams.union(streams ?? [])
+        add(objections: answer.objections)
+    }
+
+    private mutating func add(objections next: ObjectionCounts?) {
+        guard var sum = next, sum != ObjectionCounts() else { return }
+        if let objections { sum.add(objections) }
+        objections = sum
     }
 
     static func + (first: ImportProgress, next: ImportProgress) -> ImportProgress {
@@ -70,6 +79,7 @@ struct ImportProgress: Codable, Equatable {
         sum.exceptions.add(next.exceptions)
         sum.transactional.add(next.transactional)
         sum.resubscribed.add(next.resubscribed)
+        sum.add(objections: next.objections)
         sum.streams = (first.streams ?? []).union(next.streams ?? [])
         return sum
     }

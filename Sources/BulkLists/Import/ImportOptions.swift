@@ -22,7 +22,7 @@ package struct ImportOptions {
     /// Which rows are opt-outs.
     let choices: RowChoices
     /// The list also contains subscribers, so every row needs a state.
-    let hasContacts: Bool
+    let hasSubscribers: Bool
     /// Skips rows that are older than the recipient's consent.
     let skipResubscribed: Bool
     /// The start time of an import of this list that is to be undone.
@@ -46,7 +46,7 @@ package struct ImportOptions {
         refColumn: String?,
         format: ListReader.Format?,
         choices: RowChoices,
-        hasContacts: Bool,
+        hasSubscribers: Bool,
         skipResubscribed: Bool,
         undo: String?,
         restart: Bool,
@@ -62,7 +62,7 @@ package struct ImportOptions {
         self.refColumn = refColumn
         self.format = format
         self.choices = choices
-        self.hasContacts = hasContacts
+        self.hasSubscribers = hasSubscribers
         self.skipResubscribed = skipResubscribed
         self.undo = undo
         self.restart = restart

@@ -114,7 +114,8 @@ package struct ImportRun {
         meter.clear()
         journal.remove()
         write()
-        if options.undo != nil, total.invalid == 0, total.already > 0 || total.accepted == 0 {
+        let keptCount: Int = total.already + (total.objections?.already ?? 0)
+        if options.undo != nil, total.invalid == 0, keptCount > 0 || total.people == 0 {
             if total.people == 0 {
                 note(
                     "these recipients have no imported suppressions there; check --stream "
@@ -127,7 +128,7 @@ package struct ImportRun {
         guard total.people + leftOutCount > 0 || options.undo != nil else {
             let hasSkipped = decisions.all.contains { !$0.isSuppressed }
             let advice: String =
-                hasSkipped && !options.hasContacts
+                hasSkipped && !options.hasSubscribers
                 ? "; if every row is an opt-out, pass --all, which suppresses them all" : ""
             throw Failure(
                 .rejectedRows,
@@ -150,7 +151,7 @@ package struct ImportRun {
             column: options.column,
             ref: options.refColumn,
             format: options.format,
-            hasContacts: options.hasContacts,
+            hasSubscribers: options.hasSubscribers,
             choices: choices
         )
         let skipsResubscribed = options.skipResubscribed
@@ -311,6 +312,12 @@ package struct ImportRun {
         let before = earlier.rows > 0 ? "; earlier runs: \(words(earlier))" : ""
         let id = journal.id.map { "; import ID \($0)" } ?? ""
         Terminal.write("\(words(now)), in \(time) s (\(rate) rows/s)\(before)\(id)")
+        if let second = total.objections {
+            Terminal.write(
+                "opt-outs, complaints and blocks beside another reason in the same row: "
+                    + "\(words(second.accepted, second.already)), \(second.skipped) skipped"
+            )
+        }
         guard options.undo == nil else { return }
         for line in decisions.lines(takesAll: options.choices.takesAll) { Terminal.write(line) }
     }
@@ -318,6 +325,10 @@ package struct ImportRun {
 
 extension ImportRun {
     private func words(_ done: ImportProgress) -> String {
+        "\(words(done.accepted, done.already)), \(done.invalid) rejected"
+    }
+
+    private func words(_ accepted: Int, _ already: Int) -> String {
         let isUndo: Bool = options.undo != nil
         let changed: String =
             isUndo ? Terminal.words("removed", piped: "lifted") : "newly suppressed"
@@ -325,7 +336,7 @@ extension ImportRun {
             isUndo
             ? Terminal.words("kept from before", piped: "stand from before")
             : Terminal.words("already suppressed", piped: "already")
-        return "\(done.accepted) \(changed), \(done.already) \(kept), \(done.invalid) rejected"
+        return "\(accepted) \(changed), \(already) \(kept)"
     }
 }
 
@@ -376,6 +387,11 @@ extension ImportProgress {
             ("millis", number(Int(seconds * 1_000))), ("id", .maybe(id)),
             ("streams", .texts(streams?.sorted() ?? [])),
         ]
+        if let objections {
+            members.append(("objections_accepted", number(objections.accepted)))
+            members.append(("objections_already", number(objections.already)))
+            members.append(("objections_skipped", number(objections.skipped)))
+        }
         if let echoesCount { members.append(("echoes", number(echoesCount))) }
         return JSONText.object(members)
     }

@@ -64,7 +64,7 @@ package struct ImportSurvey {
                 ref: options.refColumn,
                 format: options.format,
                 checksAddresses: true,
-                hasContacts: options.hasContacts,
+                hasSubscribers: options.hasSubscribers,
                 choices: choices
             )
         } catch { throw Failure(.rejectedRows, error.description) }

@@ -31,6 +31,8 @@ public struct ImportAnswer: Sendable {
     public internal(set) var transactional = LeftOut()
     /// Exceptions of an export that are in effect now.
     public internal(set) var exceptions = LeftOut()
+    /// The counts above are of rows; these are of the rows' second records.
+    package internal(set) var objections: ObjectionCounts = ObjectionCounts()
     /// The streams in which the rows of an address export are suppressed.
     public internal(set) var streams: Set<String> = []
 
@@ -160,9 +162,10 @@ extension QuellClient {
             scope += [("stream", stream), ("topic", topic)]
         }
         var answer = try send(piece.addresses, scope)
-        if !piece.spellings.lines.isEmpty {
-            answer.accept(piece.spellings.lines, try send(piece.spellings, scope))
-        }
+        answer.accept(piece.spellings.lines, try send(piece.spellings, scope))
+        var second: ImportAnswer = try send(piece.objections, scope)
+        second.accept(piece.objectionSpellings.lines, try send(piece.objectionSpellings, scope))
+        answer.add(objections: second)
         answer.add(try send(piece.exported, scope))
         return answer
     }
@@ -274,6 +277,20 @@ extension ImportAnswer {
         exceptions.add(next.exceptions)
         transactional.add(next.transactional)
         resubscribed.add(next.resubscribed)
+    }
+
+    /// Adds the answer for the objections of the same rows; a rejected one rejects its row.
+    fileprivate mutating func add(objections second: ImportAnswer) {
+        objections.accepted += second.accepted
+        objections.already += second.already
+        objections.skipped += second.skipped.count
+        let lines: Set<Int> = Set(rejected.map(\.line))
+        let others: [RejectedRow] = second.rejected.filter { !lines.contains($0.line) }
+        rejected += others
+        invalid += others.count
+        beforeConsent.add(second.beforeConsent)
+        transactional.add(second.transactional)
+        streams.formUnion(second.streams)
     }
 
     /// A row whose second spelling was taken is no rejected one.

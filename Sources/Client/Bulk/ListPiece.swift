@@ -5,8 +5,9 @@
 //                                                     reads in half the time; `ref` only where the
 //                                                     sender names its column
 //                 or the columns of `quell export --addresses`, if the list has those
-//     spellings   the same: a second reading of an address that somebody may have meant, or a
-//                 second reason from the same row
+//     spellings   the same: a second reading of an address that somebody may have meant
+//     objections  the same: a row's opt-out, complaint or block beside its own reason; these have
+//                 their own spellings
 //     exported    NDJSON, as `quell export` writes it: digests, each with its stream and topic
 //
 // A row is counted by its first reading alone; the second ones travel apart, so that a node which
@@ -49,6 +50,26 @@ public struct LeftOut: Codable, Equatable, Sendable {
 
 extension LeftOut {
     init(_ tally: ListTally) { self.init(count: tally.count, line: tally.firstLine) }
+}
+
+/// What became of the objections that rows show beside their own reasons.
+package struct ObjectionCounts: Codable, Equatable, Sendable {
+    /// Newly stored; in an undo, removed.
+    package internal(set) var accepted: Int = 0
+    /// Stored before; in an undo, kept.
+    package internal(set) var already: Int = 0
+    /// Older than a consent; in an undo, not found.
+    package internal(set) var skipped: Int = 0
+
+    /// Counts nothing yet.
+    package init() {}
+
+    /// Adds the counts of other rows.
+    package mutating func add(_ next: ObjectionCounts) {
+        accepted += next.accepted
+        already += next.already
+        skipped += next.skipped
+    }
 }
 
 /// Rows that travel in one request.
@@ -127,6 +148,8 @@ public struct ListPiece: Sendable {
     public internal(set) var audience: [AudienceMember] = []
     var addresses = PieceBody.addresses()
     var spellings = PieceBody.addresses()
+    var objections: PieceBody = .addresses()
+    var objectionSpellings: PieceBody = .addresses()
     var exported = PieceBody.exported()
     /// The low halves of the recipient hashes in `exported`.
     private var exportedHashes: Set<UInt64> = []
@@ -165,7 +188,7 @@ public struct ListPiece: Sendable {
     public var addressesCount: Int { addresses.hasScopes ? 0 : addresses.lines.count }
     /// Rows of an export.
     public var exportedCount: Int { exported.lines.count }
-    /// How many people for which reason; those without one stand under nil.
+    /// How many records for which reason; those without one stand under nil.
     public var reasons: [String?: Int] {
         var found: [String?: Int] = [:]
         for (raw, count) in reasonCounts.enumerated() where count > 0 {
@@ -239,6 +262,10 @@ extension ListPiece {
             } else {
                 skipped.add(LeftOut(count: 1, line: row.line))
             }
+        } else if row.isObjection, row.isAlternative {
+            objectionSpellings.append(row, text)
+        } else if row.isObjection {
+            objections.append(row, text)
         } else if row.isAlternative {
             spellings.append(row, text)
         } else {

@@ -15,9 +15,9 @@ internal import Wire
 extension ListPiece {
     /// Calls `body` with each row that may wait: its number, its bytes, and those of its address.
     ///
-    /// A row with a second spelling is counted together with that, and one in quotes is rare.
+    /// A row stays with its second spelling or its objection, and one in quotes is rare.
     fileprivate func forEachPlainRow(_ body: (Int, Range<Int>, Range<Int>) -> Void) {
-        let spelled = Set(spellings.lines)
+        let spelled = Set(spellings.lines + objections.lines)
         let bytes = addresses.bytes.span
         for row in addresses.lines.indices {
             let place = addresses.place(of: row)

@@ -28,7 +28,7 @@ struct CSVReader: Sendable {
         self.layout = layout
         self.isUTF8 = isUTF8
         self.people = people
-        hasNoOtherRoles = layout.isAddressOnly && !people.states.options.hasContacts
+        hasNoOtherRoles = layout.isAddressOnly && !people.states.options.hasSubscribers
         cutter = RowCutter(separator: layout.separator, line: layout.line)
         cells.hasScope = layout.scopes.isFound
         cells.hasOnlyTopic = Array(layout.scopes.roles.values) == [.topic]

@@ -10,7 +10,7 @@ struct JSONReader: Sendable {
     private var row: JSONRow
     var people: PeopleReader
     /// Even a row with nothing but an address must be judged.
-    private let hasContacts: Bool
+    private let hasSubscribers: Bool
 
     /// The member of the first address.
     var addressName: String? { row.addressName }
@@ -18,7 +18,7 @@ struct JSONReader: Sendable {
     init(_ shape: JSONShape, _ options: ListOptions, isUTF8: Bool, _ people: PeopleReader) {
         lines = shape.isLines ? RowCutter(separator: nil) : nil
         values = JSONCutter(shape)
-        hasContacts = options.hasContacts
+        hasSubscribers = options.hasSubscribers
         var people = people
         row = JSONRow(options, isUTF8: isUTF8, &people.states)
         self.people = people
@@ -97,7 +97,7 @@ struct JSONReader: Sendable {
         _ line: Int,
         _ batch: inout ListBatch
     ) {
-        if !people.isObserving, people.states.active.isEmpty, !hasContacts,
+        if !people.isObserving, people.states.active.isEmpty, !hasSubscribers,
             let place = row.plain(bytes, range)
         {
             people.states.addPlain(1)

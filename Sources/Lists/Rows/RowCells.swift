@@ -199,7 +199,6 @@ struct PeopleReader: Sendable {
     private(set) var wildcards = ListTally()
     private(set) var widened: ListTally = ListTally()
     private(set) var inferredBlocks: ListTally = ListTally()
-    private(set) var objections: ListTally = ListTally()
     private(set) var withoutLatest: ListTally = ListTally()
     private(set) var droppedEnds: ListTally = ListTally()
     var skippedEntries: ListTally = ListTally()
@@ -235,7 +234,7 @@ struct PeopleReader: Sendable {
             createdAt.observe(text.extracting(cells[.createdAt]))
             until.observe(text.extracting(cells[.until]))
             var hasPerson: Bool = text.extracting(cells[.address]).contains(UInt8(ascii: "@"))
-            if !hasPerson, states.options.hasContacts {
+            if !hasPerson, states.options.hasSubscribers {
                 found.removeAll(keepingCapacity: true)
                 AddressCell.read(text.extracting(cells[.address]), into: &found)
                 hasPerson = !found.isEmpty
@@ -272,7 +271,7 @@ struct PeopleReader: Sendable {
         if isJudged, reason == nil || reason == .manual {
             let places: [Range<Int>] =
                 reason == nil ? [] : [cells[.reason]] + cells.states.map(\.place)
-            reason = guarded(reason, cells, places, line) { $0.reasonsOfStops }
+            reason = reasonWithoutGuess(reason, cells, places, line) { $0.reasonsOfStops }
         }
         var date = cells[.createdAt]
         if person == nil, !isAudience, reason == .erasure, !states.options.allowsErasure {
@@ -315,7 +314,7 @@ struct PeopleReader: Sendable {
         let isStopped = isAudience && state.isOptOut
         var second: SecondRecord?
         if isJudged, !isAudience, !cells.states.isEmpty {
-            second = secondRecord(cells, beside: reason, createdAt, line, &batch)
+            second = secondRecord(cells, beside: reason, line, &batch)
         }
         func append(_ place: Range<Int>, isAlternative: Bool = false) {
             batch.rows.append(
@@ -338,7 +337,8 @@ struct PeopleReader: Sendable {
                 ListRow(
                     line: line,
                     address: place,
-                    isAlternative: true,
+                    isAlternative: isAlternative,
+                    isObjection: true,
                     reason: second.reason,
                     createdAtMillis: second.createdAtMillis,
                     ref: ref,
@@ -355,28 +355,28 @@ struct PeopleReader: Sendable {
         reason: Reason, createdAtMillis: UInt64?, scope: ExportedScope?
     )
 
-    /// What the row's strongest objection would store by itself; nil if `first` preserves it.
+    /// The record for the row's strongest objection; nil if the record with `first` is as strong.
     private mutating func secondRecord(
         _ cells: RowCells,
         beside first: Reason?,
-        _ firstMillis: UInt64?,
         _ line: Int,
         _ batch: inout ListBatch
     ) -> SecondRecord? {
-        let usual: Reason = states.options.reason ?? .imported
-        guard let objection = states.objection(beside: first ?? usual) else { return nil }
+        let defaultReason: Reason = states.options.reason ?? .imported
+        guard let objection = states.objection(beside: first ?? defaultReason) else { return nil }
         var reason: Reason =
-            guarded(objection.reason, cells, [objection.place], line) { _ in
+            reasonWithoutGuess(objection.reason, cells, [objection.place], line) { _ in
                 objection.reasonsOfColumns
-            } ?? usual
+            } ?? defaultReason
         if reason.isBounce || reason.mayExpire || reason == .erasure {
-            // The caller's reason cannot preserve an objection. It does explain a mere `blocked`.
+            // A default such as `hard_bounce` cannot preserve an opt-out, so that becomes an
+            // unsubscribe. In a column such as `blocked`, it is the cause of the block.
             guard objection.reasonsOfColumns.contains(where: { $0 ?? .imported != .imported })
             else { return nil }
             reason = .unsubscribe
         }
-        guard reason != first ?? usual else { return nil }
-        objections.add(line: line)
+        guard reason != first ?? defaultReason else { return nil }
+        // Any other date in the row may be that of the bounce.
         var millis: UInt64?
         for place in objection.dates {
             guard case .millis(let own) = createdAt.read(cells.text.span.extracting(place)) else {
@@ -384,7 +384,6 @@ struct PeopleReader: Sendable {
             }
             millis = max(millis ?? 0, own)
         }
-        if millis == nil, !states.hasDateOfBounce(cells) { millis = firstMillis }
         guard cells.hasScope else { return (reason, millis, nil) }
         // The warning counts rows, not records.
         let counted: ListTally = widened
@@ -396,7 +395,7 @@ struct PeopleReader: Sendable {
     ///
     /// `places` are the cells that may name the reason, and `reasonsOfColumns` returns the reasons
     /// that the names of the stopping columns give.
-    private mutating func guarded(
+    private mutating func reasonWithoutGuess(
         _ reason: Reason?,
         _ cells: RowCells,
         _ places: [Range<Int>],

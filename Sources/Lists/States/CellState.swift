@@ -29,8 +29,11 @@ struct CellState: Equatable, Sendable {
     private(set) var isFirm: Bool = false
     /// The cell is empty, 0 or `false`; set only in a `related` column.
     private(set) var isBlank: Bool = false
-    /// The cell is a list of suppressions in which a bounce outranks a manual block.
-    private(set) var listsBlock: Bool = false
+    /// In a list of suppressions: the reason of a block that a bounce outranks.
+    private(set) var listedBlock: Reason?
+
+    /// The cell is text that no table knows, which a column of dates or reasons takes for a stop.
+    var isUnrecognized: Bool { form == .text || form == .code }
 
     /// The cell allows mail, or has a word that would in a status column.
     var suggestsSubscriber: Bool { verdict == .allow || form == .allowWord }
@@ -75,7 +78,9 @@ struct CellState: Equatable, Sendable {
             if case .reason(let found) = ReasonCell.read(text.utf8.span) { reasons.append(found) }
         }
         reason = reasons.min { $0.precedence < $1.precedence }
-        listsBlock = reason == .hardBounce && reasons.contains(.manual)
+        if reason == .hardBounce {
+            listedBlock = [Reason.manual, .imported].first(where: reasons.contains)
+        }
     }
 
     private mutating func readWord(_ cell: Span<UInt8>, _ kind: StateRole.Kind) {

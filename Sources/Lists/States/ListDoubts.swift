@@ -6,7 +6,7 @@
 extension ListStates {
     /// Whether the rows so far cannot be read without a guess.
     var isAmbiguous: Bool {
-        stateless.count > 0 || active.contains(where: needsChoice(column:))
+        withoutState.count > 0 || active.contains(where: needsChoice(column:))
             || refusesDoubts && possibleBlockColumn != nil
             || options.mayBeInverted && rowsCount >= sampleCount
                 && columns.contains(where: \.isInverted)
@@ -113,7 +113,8 @@ extension ListStates {
             return false
         }
         let values: [StateColumn.Value] = columns[column].values
-        // A condition for the inactive rows confirms the usual reading.
+        // The option `contacts` confirms the usual reading; so does a condition for inactive rows.
+        if options.hasSubscribers, columns[column].wanted.isEmpty { return false }
         if !columns[column].wanted.isEmpty, !columns[column].selectsAllowing { return false }
         return options.isAudience || values.contains { $0.suppressedCount + $0.skippedCount > 0 }
     }

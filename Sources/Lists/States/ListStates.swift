@@ -40,7 +40,9 @@ struct ListStates: Sendable {
     /// Rows in which no column stops or allows mail.
     private(set) var silentCount: Int = 0
     /// Rows of a list of contacts that show neither an opt-out nor a subscription.
-    private(set) var stateless: ListTally = ListTally()
+    private(set) var withoutState: ListTally = ListTally()
+    /// The columns that allow mail in the first such row, and so are not the cause.
+    private(set) var soundColumns: [Int] = []
     /// Rows that no cell decided.
     private(set) var unmarked: (suppressed: Int, skipped: Int) = (0, 0)
     /// Rows that no column stops and no condition selects.
@@ -80,7 +82,7 @@ struct ListStates: Sendable {
 
     /// Whether further rows could make the list ambiguous, or show a column that is missing so far.
     var needsSurvey: Bool {
-        if options.mayBeInverted || options.hasContacts { return true }
+        if options.mayBeInverted || options.hasSubscribers { return true }
         if options.isStrict, options.isExclusive,
             columns.contains(where: { !$0.unseenWanted.isEmpty })
         {
@@ -116,6 +118,7 @@ struct ListStates: Sendable {
         if !options.isAudience {
             column.role.reasonOfStop = role.reason(ofStopIn: name)
             column.role.isAboutDelivery = StateRole.isAboutDelivery(name)
+            column.role.isDateWithoutCause = role.kind == .stopDate && StateRole.omitsCause(name)
         }
         if role.kind == .ignored || role.kind == .unfamiliar {
             if !wanted.isEmpty {
@@ -139,7 +142,7 @@ struct ListStates: Sendable {
         isSettled = true
         active = active.filter(reads)
         sampleCount = rowsCount
-        stateless = ListTally()
+        withoutState = ListTally()
         (rowsCount, silentCount, openCount, unselectedCount, unmarked) = (0, 0, 0, 0, (0, 0))
     }
 
@@ -213,15 +216,29 @@ struct ListStates: Sendable {
             cause = unknown ?? allow
         }
         if isOpen { noteOpenRow(isOptOut: result.isOptOut) }
-        if isOpen, options.hasContacts {
-            let isNamed: Bool = cells.contains {
-                !columns[$0.column].wanted.isEmpty && $0.state.form != .empty
+        if options.hasSubscribers, !hasState(isOptOut: result.isOptOut, allow: allow) {
+            if withoutState.count == 0 {
+                soundColumns = cells.filter { $0.state.verdict == .allow }.map(\.column)
             }
-            let isSubscribed: Bool = allow != nil && !result.isOptOut && !options.isExclusive
-            if !isNamed, !isSubscribed { stateless.add(line: line) }
+            withoutState.add(line: line)
         }
         tally(cause, isOptOut: result.isOptOut)
         return result
+    }
+
+    /// Whether a condition or a recognized value has decided the current row.
+    ///
+    /// An export's fault, such as `#REF!` under `unsubscribed_at`, is no state.
+    private func hasState(isOptOut: Bool, allow: Cell?) -> Bool {
+        if isOptOut {
+            return match != nil
+                || cells.contains {
+                    stops($0) && !$0.state.isUnrecognized
+                        && !(allow?.state.isFirm == true && mayDescribeAccount($0))
+                }
+        }
+        return allow != nil && !options.isExclusive
+            || cells.contains { !columns[$0.column].wanted.isEmpty && $0.state.form != .empty }
     }
 
     /// The first cell of the current row that a condition names.

@@ -25,7 +25,7 @@ extension ListStates {
     /// The strongest objection of the row that was judged last, unless `stored` is as strong.
     func objection(beside stored: Reason) -> RowObjection? {
         guard stored != .erasure, stored != .pause else { return nil }
-        // A row with one such cell stores what that cell says already.
+        // If only one cell stops mail, the row's own record stores what that cell says.
         let stopsCount: Int = cells.count { $0.state.verdict == .stop || isMatch($0) }
         guard stored.isBounce || stopsCount > 1 else { return nil }
         func rank(_ cell: Cell) -> Int { (reason(ofObjection: cell) ?? .imported).precedence }
@@ -44,33 +44,41 @@ extension ListStates {
         )
     }
 
-    /// Whether the date of the row that was judged last is from a column such as `bounced_at`.
-    func hasDateOfBounce(_ row: RowCells) -> Bool {
-        cells.contains {
-            columns[$0.column].role.isAboutDelivery
-                && row.text[$0.place] == row.text[row[.createdAt]]
-        }
-    }
-
     private func isMatch(_ cell: Cell) -> Bool { columns[cell.column].values[cell.value].isMatch }
 
     /// `inactive` and `email_invalid` stop mail for good too, but a bounce may be their cause.
     private func isObjection(_ cell: Cell) -> Bool {
         let isMatch: Bool = isMatch(cell)
         guard isMatch || !options.isExclusive && cell.state.verdict == .stop else { return false }
-        if cell.state.listsBlock { return true }
+        if cell.state.listedBlock != nil { return true }
+        let column: StateColumn = columns[cell.column]
+        let value: StateColumn.Value = column.values[cell.value]
         let reason: Reason = cell.state.reason ?? .imported
-        if reason.isBounce || reason == .imported && columns[cell.column].role.isAboutDelivery {
+        let isBlock: Bool = reason == .imported || reason == .manual
+        if reason.isBounce || isBlock && column.role.isAboutDelivery { return false }
+        if reason == .manual { return true }
+        guard isMatch || column.isClearOptOut(value) && !mayFollowFromBounce(cell) else {
             return false
         }
-        let column: StateColumn = columns[cell.column]
-        guard isMatch || column.isClearOptOut(column.values[cell.value]) else { return false }
         if mayDescribeAccount(cell), cells.contains(where: \.state.isFirm) { return false }
         return stopsForGood(cell)
     }
 
+    /// Whether a cell only restates a stop: a status such as `inactive`, or the date in
+    /// `blocked_at` of a row whose status or reason is a bounce.
+    private func mayFollowFromBounce(_ cell: Cell) -> Bool {
+        let column: StateColumn = columns[cell.column]
+        if column.role.isDateWithoutCause {
+            return cells.contains {
+                $0.state.reason?.isBounce == true && !columns[$0.column].role.isAboutDelivery
+            }
+        }
+        return column.role.kind == .status && cell.state.reason == nil
+            && !column.values[cell.value].endsSubscription
+    }
+
     private func reason(ofObjection cell: Cell) -> Reason? {
-        if cell.state.listsBlock { return .manual }
+        if let block = cell.state.listedBlock { return block == .manual ? block : nil }
         guard let reason = cell.state.reason, reason != .erasure else { return nil }
         // Beside a plain list, an unknown column is too weak to choose the reason, and `type` or
         // `details` are too weak to stop transactional mail.

@@ -19,6 +19,11 @@ struct StateColumn: Sendable {
         /// Rows that this value decided.
         var suppressedCount: Int = 0
         var skippedCount: Int = 0
+
+        /// A stop word such as `cancelled` or `not subscribed`, which only describes a contact.
+        var endsSubscription: Bool {
+            StatusCell.isEnded(label.utf8.span) || label.lowercased().hasPrefix("not")
+        }
     }
 
     /// What the rows so far have shown.
@@ -110,9 +115,7 @@ struct StateColumn: Sendable {
         guard value.state.verdict == .stop else { return false }
         if let reason = value.state.reason { return !reason.mayExpire }
         guard value.state.form == .stopWord else { return !role.isBareActive }
-        // Of the known stop words, `not subscribed` and `not mailable` cannot describe a block.
-        return role.isClear || StatusCell.isEnded(value.label.utf8.span)
-            || value.label.lowercased().hasPrefix("not")
+        return role.isClear || value.endsSubscription
     }
 
     /// The values that conditions name and no row has.

@@ -69,6 +69,8 @@ struct StateRole: Equatable, Sendable {
     var reasonOfStop: Reason?
     /// What `isAboutDelivery(_:)` returns for the column; set by `ListStates`.
     var isAboutDelivery: Bool = false
+    /// The column dates a stop and does not name its cause, as `blocked_at`; set by `ListStates`.
+    var isDateWithoutCause: Bool = false
     /// The name leaves no doubt that the column is about a subscription or a consent.
     var isClear: Bool = false
     /// What an unfamiliar column is if it holds `true` and `false`: `marketing_on` may be a date.
@@ -147,6 +149,15 @@ struct StateRole: Equatable, Sendable {
         let letters: String = CellWord.letters(name.utf8.span)
         return ["bounc", "invalid", "undeliver", "clean"].contains { letters.contains($0) }
             && !["unsub", "complain"].contains { letters.contains($0) }
+    }
+
+    /// Whether a name begins with a word that stops mail and does not say why, such as `blocked`.
+    static func omitsCause(_ name: String) -> Bool {
+        let letters: String = CellWord.letters(name.utf8.span)
+        return letters.indices.contains { (end: String.Index) -> Bool in
+            let word: String = String(letters[...end])
+            return ReasonCell.word(word.utf8.span) == .imported
+        }
     }
 
     /// Whether a name is about another channel, billing or tracking.

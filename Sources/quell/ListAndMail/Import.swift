@@ -144,7 +144,10 @@ struct Import: ParsableCommand {
 
     func validate() throws {
         guard !contacts || !rows.all else {
-            throw ValidationError("--all would suppress the subscribers in a list of --contacts.")
+            throw ValidationError(
+                "--contacts says that the list has subscribers, whom --all would suppress. "
+                    + "Leave out --all."
+            )
         }
         guard !contacts || service == nil else {
             throw ValidationError("--contacts does not apply to --service, which lists opt-outs.")
@@ -222,7 +225,7 @@ struct Import: ParsableCommand {
             refColumn: refColumn,
             format: try listFormat(),
             choices: choices,
-            hasContacts: contacts,
+            hasSubscribers: contacts,
             skipResubscribed: skipResubscribed,
             undo: undo,
             restart: restart,

@@ -15,7 +15,9 @@ BAD_NIGHTS = [
     (",status", ",#REF!", ",#REF!"), (",left_on", ",", ",2024-03-21"),
     (",status", ",subscribed", ",gone"), (",status", ",", ",unsubscribed"),
     (",reason", ",", ",unsubscribed"), (",has_hard_bounced", ",false", ",false"),
-    (",status,opt_out", ",subscribed,#REF!", ",subscribed,#REF!")]
+    (",status,opt_out", ",subscribed,#REF!", ",subscribed,#REF!"),
+    (",status,unsubscribed_at", ",subscribed,#REF!", ",unsubscribed,#REF!"),
+    (",status,reason", ",subscribed,#VALUE!", ",unsubscribed,#VALUE!")]
 """The columns after the address, a subscriber's cells, and the cells of someone who has left."""
 
 
@@ -53,6 +55,9 @@ def test_a_row_without_a_state_refuses_the_list(api, columns, stays, leaves):
 
 @pytest.mark.parametrize("columns, stays, leaves, flags, is_settled", [
     (",status", ",subscribed", ",unsubscribed", [], True),
+    (",status,reason", ",subscribed,", ",unsubscribed,too many messages", [], True),
+    (",status,reason", ",subscribed,", ",,too many messages", ["--where", "reason=*"], True),
+    (",active", ",true", ",false", ["--strict"], True),
     (",code", ",A", ",B", ["--where", "code=B"], True),
     (",code", ",A", ",B", ["--only", "code=B"], True),
     (",consent", ",true", ",", ["--where", "consent="], True),
@@ -71,6 +76,14 @@ def test_what_settles_a_row(api, columns, stays, leaves, flags, is_settled):
     answer = post(api, text, "&" + "=".join([flags[0][2:].replace("-", "_"), *flags[1:]])
                   if flags else "")
     assert (answer.status, decisions(api, *people)) == (200 if is_settled else 400, expected)
+
+
+@pytest.mark.parametrize("columns, stays, leaves, named", [
+    (",state", ",subscribed", ",", "state"),
+    (",status,opt_out", ",subscribed,#REF!", ",subscribed,#REF!", "opt_out")])
+def test_the_refusal_names_the_column(api, columns, stays, leaves, named):
+    detail = problem(post(api, night(columns, stays, leaves)[1]), 400)["detail"]
+    assert f"in that line, `{named}` is empty or not recognized" in detail
 
 
 @pytest.mark.parametrize("spelling", ["@", "%40"])
@@ -96,6 +109,9 @@ def test_advice_says_when_it_would_suppress_every_row(api):
     assert "--ignore-column 'vip'. That suppresses every row." in said(",vip", ",yes", ",no")
     assert "--ignore-column 'vip'. Otherwise" in said(
         ",vip,status", ",yes,subscribed", ",no,subscribed")
+    active = ",status", ",active", ",active"
+    assert "--only 'status=active', which would suppress every row" in said(*active)
+    assert "--only" not in said(*active, flags=["--contacts"])
     quiet = ",status", ",subscribed", ",subscribed"
     assert "--all, which suppresses them all" in said(*quiet)
     assert "--all" not in said(*quiet, flags=["--contacts"])

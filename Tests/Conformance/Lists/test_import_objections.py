@@ -25,6 +25,7 @@ OBJECTIONS = [
     ("status", "unsubscribed"), ("status", "Complained"), ("status", "do not contact"),
     ("status", "manual"), ("status", "legal hold"), ("status", "blocklisted"),
     ("status", "not subscribed"), ("Statut", "désabonné"), ("status", "GDPR"),
+    ("status", "manually suppressed"), ("type", "do not contact"),
     ("reason", "spam complaint"), ("reason", "opted out"), ("reason", "court order"),
     ("unsubscribe_reason", "too many messages"), ("unsubscribed", "true"),
     ("unsubscribed_from_emails", "1"), ("HasOptedOutOfEmail", "yes"), ("do_not_contact", "true"),
@@ -37,7 +38,8 @@ BOUNCES = [
     {"bounce_reason": "user unknown", "email_invalid": "true"}]
 GENERAL = [
     {}, {}, {"suppressed": "true"}, {"contact_status": "suppressed"},
-    {"contact_status": "inactive"}, {"suppressed_at": "2024-05-22"}]
+    {"contact_status": "inactive"}, {"suppressed_at": "2024-05-22"},
+    {"subscription_status": "inactive"}, {"marketing_status": "disabled"}]
 """Cells that a bounce explains, so they are no objection."""
 
 
@@ -57,11 +59,22 @@ def _shop(cluster):
     return shop
 
 
-def by_command(shop, text, stream, *flags):
-    done = quell("import", "-", "--stream", stream, "--json", *flags, stdin=text,
+def command(shop, text, stream, *flags):
+    return quell("import", "-", "--stream", stream, *flags, stdin=text,
                  env={"QUELL_URL": f"http://{shop.node.http}", "QUELL_API_KEY": shop.key})
-    assert done.returncode == 0, done
-    return json.loads(done.stdout)
+
+
+def by_command(shop, text, stream, *flags):
+    done = command(shop, text, stream, "--json", *flags)
+    report = json.loads(done.stdout or "{}")
+    assert report and done.returncode == (65 if report["invalid"] else 0), done
+    return report
+
+
+def count(report, name):
+    """The command reports a number, and the route a count with a line."""
+    value = report.get(name, 0)
+    return value["count"] if isinstance(value, dict) else value
 
 
 def by_route(shop, text, stream, *flags):
@@ -145,6 +158,13 @@ def test_removing_a_bounce_leaves_what_the_objection_alone_stores(shop, seed):
     ("blocked_at", "2024-03-21", ["--reason=hard_bounce"], {"hard_bounce"}),
     ("consent_code,reason", "B,bounce", ["--where=consent_code=B"], {"import", "hard_bounce"}),
     ("status,reason", "unsubscribed,bounce", ["--only=reason=bounce"], {"hard_bounce"}),
+    ("blocked_at,reason", "2024-03-21,bounce", [], {"hard_bounce"}),
+    ("blocked_at,has_hard_bounced", "2024-03-21,true", [], {"import", "hard_bounce"}),
+    ("subscription_status,reason", "inactive,bounce", [], {"hard_bounce"}),
+    ("status,reason", "manually suppressed,bounce", [], {"manual", "hard_bounce"}),
+    ("event,reason", "do not contact,bounce", [], {"import", "hard_bounce"}),
+    ("type,reason", "blocked,bounce", [], {"hard_bounce"}),
+    ("suppressions", '"[HARD_BOUNCE,USER_SUPPRESSED]"', [], {"import", "hard_bounce"}),
     ("suppressions", '"[HARD_BOUNCE,MANUAL]"', [], {"manual", "hard_bounce"})])
 def test_the_second_record(shop, load, columns, cells, flags, stored):
     who = address()
@@ -153,18 +173,63 @@ def test_the_second_record(shop, load, columns, cells, flags, stored):
 
 
 @pytest.mark.parametrize("load", [by_command, by_route])
-def test_an_objection_has_its_own_date(shop, load):
+def test_objections_are_counted_apart_from_rows(shop, load):
+    known, held = address(), address()
+    load(shop, f"email,reason\n{known},bounce\n", "news")
+    text = (f"email,status,reason\n{known},unsubscribed,bounce\n{held},legal hold,unsubscribe\n"
+            f"-{address()},unsubscribed,bounce\nada@@,unsubscribed,bounce\n")
+    names = "accepted", "already", "invalid", "objections_accepted", "objections_already"
+    first, again = load(shop, text, "news"), load(shop, text, "news")
+    assert [count(first, name) for name in names] == [2, 1, 1, 3, 0]
+    assert [count(again, name) for name in names] == [0, 3, 1, 0, 3]
+    assert count(first, "stops_transactional") == 3 and not first.get("warnings")
+
+
+def test_the_command_names_the_objections(shop):
+    text = f"email,status,reason\n{address()},legal hold,unsubscribe\n"
+    assert "1 for legal, 1 for unsubscribe" in command(shop, text, "news", "--dry-run").stdout
+    assert "in the same row: 1 newly suppressed" in command(shop, text, "news").stdout
+
+
+@pytest.mark.parametrize("load", [by_command, by_route])
+def test_a_row_may_store_only_its_objection(shop, load):
+    who = address()
+    text = f"email,status,reason,until\n{who},manually suppressed,soft bounce,2020-01-01\n"
+    assert load(shop, text, "news")["objections_accepted"] == 1
+    assert records(shop, who) == {("news", "manual")}
+
+
+@pytest.mark.parametrize("load", [by_command, by_route])
+@pytest.mark.parametrize("cells", ["unsubscribed,manual", "manual,hard bounce"])
+def test_either_record_can_reject_its_row(shop, load, cells):
+    """The block of one topic has no place in an import for all mail."""
+    text = f"email,list,status,reason\n{address()},receipts,{cells}\n"
+    assert load(shop, text, "*", "--topic-column=list")["invalid"] == 1
+
+
+@pytest.mark.parametrize("flags", [[], ["--sort-behind=0"]])
+def test_the_last_row_of_a_piece_keeps_its_objection(shop, flags):
+    who = address()
+    text = ("email,status,reason\n" + "stays@example.org,subscribed,\n" * 9_999
+            + f"{who},unsubscribed,bounce\n" + f"{address()},unsubscribed,\n" * len(flags))
+    by_command(shop, text, "news", *flags)
+    assert {reason for _, reason in records(shop, who)} == {"unsubscribe", "hard_bounce"}
+
+
+@pytest.mark.parametrize("load, column", [(by_command, "bounced_at"), (by_route, "suppressed_at")])
+def test_an_objection_has_its_own_date(shop, load, column):
     """A consent skips the opt-outs before it, whenever the address bounced."""
     before, after, undated = people = address(), address(), address()
     for who in people:
         shop.suppress(who, "news", "*", "unsubscribe")
         remove(shop, who, ["unsubscribe"])
     later = moment()
-    text = ("email,bounced_at,unsubscribed_at,status,reason\n"
+    text = (f"email,{column},unsubscribed_at,status,reason\n"
             f"{before},{later},2024-03-21,unsubscribed,bounce\n"
             f"{after},2024-03-21,{later},unsubscribed,bounce\n"
             f"{undated},2024-03-21,,unsubscribed,bounce\n")
-    load(shop, text, "news", "--skip-resubscribed")
+    report = load(shop, text, "news", "--skip-resubscribed")
+    assert (report["objections_accepted"], report["objections_skipped"]) == (2, 1)
     assert [("news", "unsubscribe") in records(shop, who) for who in people] == [False, True, True]
 
 
@@ -173,10 +238,9 @@ def test_an_undo_removes_both_records(shop, is_by_time):
     people, start = [address(), address()], moment()
     text = f"email,status,reason\n{people[0]},unsubscribed,bounce\n{people[1]},spam,bounce\n"
     done = by_command(shop, text, "news")
-    assert "2 rows, starting at line 2: the row's opt-out" in done["warnings"][0]
     assert [len(records(shop, who)) for who in people] == [2, 2]
     if is_by_time:
-        by_command(shop, text, "news", "--undo", start, "--yes")
+        assert by_command(shop, text, "news", "--undo", start, "--yes")["objections_accepted"] == 2
     else:
         shop.ok("POST", f"/v1/import?undo={done['id']}")
     assert [records(shop, who) for who in people] == [set(), set()]

@@ -34,8 +34,8 @@ def decisions(site: Installation, *people: str) -> list[str]:
 
 
 def import_bad_deliveries(site: Installation, job: str) -> None:
-    """A table whose only opt-out comes after the first request's rows, and a list of end dates."""
-    rows = "email,unsubscribed_at\n" + "bo@example.com,\n" * 10_001 + "cy@example.com,2026-03-14\n"
+    """A table that loses its states after the first request's rows, and a list of end dates."""
+    rows = "email,status\n" + "bo@example.com,unsubscribed\n" * 10_001 + "cy@example.com,\n"
     (site.folder / "table.csv").write_text(rows)
     for command in (f"cat table.csv | TMPDIR=/nonexistent {job}",
                     job.replace(" - ", " <(cat table.csv) ")):
