@@ -126,6 +126,31 @@ def test_the_manifest_is_compared(cluster, tmp_path, old, new, key):
         [("manifest", key)] if key else [])
 
 
+def test_a_route_below_another_one_is_a_finding(cluster, tmp_path):
+    """It changes the path that the handler reads, which a shadow does not show."""
+    run("prefix", "add", "/hooks", "--cluster", cluster.file)
+    folder = hook(tmp_path)
+
+    def add(path):
+        edit(folder, "function.yaml", "routes: [", f"routes: [{{path: {path}, methods: [POST]}}, ")
+        return folder
+    deploy(cluster, add("/hooks/mail/*"))
+    assert inspection(cluster, add("/hooks/other/*"))["findings"] == []
+    findings = inspection(cluster, add("/hooks/mail/ses/*"))["findings"]
+    assert [one["kind"] for one in findings] == ["manifest"]
+
+
+def test_a_tenants_first_page_is_compared_with_the_one_that_it_replaces(cluster, tmp_path):
+    run("new", "unsubscribe", "--language", "ts", cwd=tmp_path)
+    folder = tmp_path / "unsubscribe"
+    deploy(cluster, folder)
+    flags = ("--tenant", "demo", "--compare", "1s")
+    edit(folder, "src/index.ts", 'method="post"', 'method="get"')
+    assert "--accept form@" in run("deploy", folder, *flags, "--cluster", cluster.file, code=1)
+    edit(folder, "src/index.ts", 'method="get"', 'method="post" class="wide"')
+    assert "first page" in deploy(cluster, folder, *flags)["reason"]
+
+
 def test_rollback_needs_a_target_after_the_voters_ended_a_canary(cluster, tmp_path):
     older = deploy(cluster, rule(tmp_path, '"allow"'))["digest"]
     good = deploy(cluster, rule(tmp_path, '"deny"'))["digest"]
