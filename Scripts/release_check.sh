@@ -85,7 +85,11 @@ run_part() {
     packages)
         QUELL_LIVE=full run_files packages Tests/Live/test_debian*.py Tests/Live/test_container.py
         ;;
-    kubernetes) QUELL_LIVE=full run_files kubernetes Tests/Live/test_kubernetes*.py ;;
+    kubernetes)
+        use_release 0.7.0
+        QUELL_RELEASED_BINARY=$tree/.build/release/quell QUELL_LIVE=full \
+            run_files kubernetes Tests/Live/test_kubernetes*.py
+        ;;
     pins) run_files pins -rP Tests/Live/support_dates.py ;;
     old-tests)
         use_release "$latest"

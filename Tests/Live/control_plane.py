@@ -107,6 +107,11 @@ class Kubernetes:
                    "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0",
                    "--oom-score-adj=0")
 
+    def add_image(self, tag, program):
+        """Makes the pods with this image tag run another program."""
+        path = f"/run/images/{tag}/quell"
+        self.ok(f"install -D /dev/null {path}; mount --bind '{program}' {path}")
+
     def cache_dns(self, seconds):
         """Restarts CoreDNS with a cache of this many seconds."""
         if self.resolver:

@@ -1,9 +1,9 @@
 """A stand-in for the kubelet and the scheduler, for control_plane.py.
 
 Each pod gets a new address, its volumes, variables and user, and runs as process 1 on a read-only
-root. Every image is this build's program, except that the tag `missing` is never pulled. Startup
-and readiness probes, preStop hooks and grace periods are honoured. Liveness probes, resource
-limits, network policies and updates of mounted Secrets are not.
+root. An image is this build's program, unless its tag was given to `add_image`; the tag `missing`
+is never pulled. Startup and readiness probes, preStop hooks and grace periods are honoured, and a
+test can update the mounted Secrets. Liveness probes, resource limits and network policies are not.
 """
 
 import base64
@@ -97,6 +97,12 @@ class Pod(threading.Thread):
             (path / item["path"]).chmod(source["defaultMode"])
         return path
 
+    def update_secrets(self):
+        """Writes the present contents of the mounted Secrets, as the kubelet does each minute."""
+        for listed in self.spec["volumes"]:
+            if "secret" in listed:
+                self.volume(listed["name"])
+
     def as_user(self, command):
         """The command with the pod's user and group."""
         user = self.spec["securityContext"]
@@ -105,7 +111,8 @@ class Pod(threading.Thread):
 
     def launch(self, container):
         """Starts a container; the image's entry point is `quell`."""
-        self.env = {"PATH": "/run/bin:/usr/sbin:/usr/bin:/bin"}
+        tag = container["image"].rpartition(":")[2]
+        self.env = {"PATH": f"/run/images/{tag}:/run/bin:/usr/sbin:/usr/bin:/bin"}
         for one in container["env"]:
             value = self.name if "valueFrom" in one else one.get("value", "")
             self.env[one["name"]] = re.sub(

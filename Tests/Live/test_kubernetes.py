@@ -1,15 +1,18 @@
 """The Helm chart with real controllers, Services and DNS (`make release-check`)."""
 
+import base64
 import json
 import re
 import ssl
 import time
 
+import pytest
 from quell_client import Client
 
-from cluster import ROOT, address, eventually, outlast
+from cluster import ROOT, address, call, eventually, outlast, quell
 from control_plane import on_kubernetes
 from helm_release import CHART, Release
+from releases import RELEASED
 
 MANUAL = (ROOT / "Docs" / "operating" / "docker-kubernetes.md").read_text()
 VOTERS = [f"quell-{n}" for n in range(5)]
@@ -209,29 +212,51 @@ def test_services(kube):
     every_route_works()
 
 
+@pytest.mark.skipif(not RELEASED.exists(), reason="needs 0.7.0; run `make release-check`")
 @on_kubernetes
 def test_upgrade_from_0_7_0_stop_and_start(kube):
-    """The old certificate stays until it is renewed, and no voter waits in a full stop."""
+    """The old image stops, its certificate stays until it is renewed, and a full stop is quick."""
     kube.ok(f"git -C '{ROOT}' archive --prefix old/ 1e75f19 Deploy | tar x")
-    release, reader, old = Release(kube, f"old/{CHART}"), address(), kube.pods
+    kube.add_image("0.7.0", RELEASED)
+    release, reader = Release(kube, f"old/{CHART}"), address()
     assert release.opt_out(reader) == "stored"
     upgrade = f"helm upgrade quell {CHART} --reuse-values --set bootstrap=false,{ENDLESS}"
-    notes = kube.ok(upgrade)
-    assert "https://quell-0.quell-nodes.default.svc:8100" in notes
-    assert "https://quell-voters" not in notes
-    release.wait_until_replaced(old, VOTERS[:3])
 
-    for command in commands("Renew the certificate"):
-        kube.ok(command)
+    # The new chart with the old image first, so that the next update runs the hook on that image.
+    for more, version in (",image.tag=0.7.0,voters.readyDelaySeconds=0", "0.7.0"), (
+            ",image.tag=,voters.readyDelaySeconds=35", quell("--version").stdout.split()[1]):
+        old = kube.pods
+        notes = kube.ok(upgrade + more)
+        assert "https://quell-0.quell-nodes.default.svc:8100" in notes
+        assert "https://quell-voters" not in notes
+        release.wait_until_replaced(old, VOTERS[:3])
+        assert [old[name].hook_code for name in VOTERS[:3]] == [0, 0, 0]
+        metrics = call(kube.pods["quell-0"].ip + ":8107", "GET", "/metrics").text
+        assert f'version="{version}"' in metrics
+
+    *trust, replace = commands("Renew the certificate")
+    kube.ok("\n".join(trust))
+    mounted = base64.b64decode(kube.get("secrets/quell-internal-tls")["data"]["ca.crt"])
+    release.tls = ssl.create_default_context(cadata=mounted.decode())
+    assert release.check(reader) == "deny" and "mismatch" in release.check(reader, "quell-voters")
+    with release.no_request_fails("a new certificate"):
+        kube.ok(replace)
+        for name in VOTERS[:3]:
+            kube.pods[name].update_secrets()
+        eventually(lambda: all(release.check(reader, "quell-voters") == "deny" for _ in range(20)),
+                   "the new certificate without a restart", every=1)
     assert "https://quell-voters.default.svc:8100" in kube.ok(upgrade)
-    release.tls = ssl.create_default_context(cafile=kube.folder / "ca.crt")
+    assert base64.b64decode(kube.get("secrets/quell-internal-tls")["data"]["ca.crt"]) == mounted
 
     old = kube.pods
+    kube.note("a full stop begins")
     kube.ok("kubectl scale statefulset quell --replicas 0")
     eventually(lambda: not any(old[name].is_alive() for name in VOTERS[:3]), "a full stop")
     kube.cache_dns(30)
+    kube.note("a cold start begins")
     kube.ok("kubectl scale statefulset quell --replicas 3")
     release.wait_until_replaced(old, VOTERS[:3])
     eventually(lambda: release.check(reader, "quell-voters") == "deny", "the opt-out")
+    kube.note("uninstalling begins")
     kube.ok("helm uninstall quell")
     eventually(lambda: not any(pod.is_running() for pod in kube.pods.values()), "no pod runs")

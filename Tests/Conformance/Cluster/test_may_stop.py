@@ -1,9 +1,16 @@
 """`/readyz?for=stop`: a voter stays while the majority needs it."""
 
+import contextlib
+import os
+import re
 import signal
+import subprocess
+from pathlib import Path
+
+import pytest
 
 from api import Api
-from cluster import address, call, eventually
+from cluster import DEADLINE, ROOT, address, background, call, eventually, replaced
 
 PATH = "/readyz?for=stop"
 SPARE = "may stop: the other voters are a majority\n"
@@ -68,3 +75,66 @@ def test_voters_that_drain_together_take_turns(fresh):
 
 def test_a_sole_voter_does_not_wait(node):
     says(node, "may stop: this is the only voter")
+
+
+@pytest.mark.parametrize("page", ["upgrade", pytest.param("tls", marks=pytest.mark.slow)])
+def test_the_loops_of_the_manual(fresh, page):
+    """A loop shows why it waits, and ends only at a yes or at the answer of an earlier release."""
+    text = (ROOT / "Docs" / "operating" / f"{page}.md").read_text()
+    (loop,) = re.findall(r"while curl .*for=stop.*", text)
+    first, _, third = fresh(nodes=3).nodes
+    loop = loop.replace("127.0.0.1:8101", first.admin)
+    third.kill()
+    first.kill()
+    with background(["sh", "-c", loop], stdout=subprocess.PIPE, text=True) as waiting:
+        assert waiting.stdout.readline().startswith("curl: "), "no answer is not a yes"
+    first.run()
+    first.signal(signal.SIGUSR1)
+    says(first, "cannot count on n3\n")
+    if page == "upgrade":
+        # An earlier release ignores the parameter.
+        subprocess.run(["sh", "-c", loop.replace("?for=stop", "")], timeout=DEADLINE, check=True)
+    with background(["sh", "-c", loop], stdout=subprocess.PIPE, text=True) as waiting:
+        assert waiting.stdout.readline().startswith("must not stop: ")
+        third.run()
+        assert waiting.wait(timeout=DEADLINE) == 0
+
+
+@contextlib.contextmanager
+def starting(node, pipe, *prefix):
+    """Restarts a node, and holds its start until the block ends: its cluster key is a pipe."""
+    node.stop()
+    key = Path(node.command[node.command.index("--cluster-key") + 1]).read_bytes()
+    os.mkfifo(pipe, 0o600)
+    child = node.run(command=[*prefix, *replaced(node.command, "--cluster-key", pipe)], wait=False)
+
+    def writer():
+        with contextlib.suppress(OSError):  # No process reads the pipe yet.
+            return os.open(pipe, os.O_WRONLY | os.O_NONBLOCK)
+        return None
+    descriptor = eventually(writer, "the node opens its key")
+    try:
+        yield child
+    finally:
+        with contextlib.suppress(BrokenPipeError):
+            os.write(descriptor, key)
+        os.close(descriptor)
+
+
+def test_a_starting_node_remembers_the_drain(fresh, tmp_path):
+    node = fresh().node
+    with starting(node, tmp_path / "pipe"):
+        node.signal(signal.SIGUSR1)
+    eventually(lambda: "after SIGUSR1" in node.log.read_text(), "the drain")
+    eventually(lambda: call(node.admin, "GET", "/readyz").text == "not ready: stopping\n", "503")
+
+
+def test_a_starting_container_stops(fresh, tmp_path):
+    """Process 1 discards a signal for which it has no handler."""
+    container = ["unshare", "--pid", "--kill-child"]
+    if subprocess.run([*container, "true"], check=False).returncode:
+        pytest.skip("needs the right to create a process namespace")
+    with starting(fresh().node, tmp_path / "pipe", *container) as child:
+        first = Path(f"/proc/{child.pid}/task/{child.pid}/children").read_text()
+        os.kill(int(first), signal.SIGTERM)
+        assert child.wait(timeout=DEADLINE) == 0
