@@ -479,8 +479,16 @@ WRAPPED = """
     class Logging(base.BaseEmailBackend):
         def send_messages(self, messages):
             messages[0].message()
-            inner = ByHeaders() if by_headers else smtp.EmailBackend()
+            inner = ByHeaders() if by_headers else self.inner()
             return inner.send_messages([eval(passed)(messages[0])])
+
+        inner = smtp.EmailBackend
+
+    class Signing(Logging):
+        class inner(smtp.EmailBackend):
+            def _send(self, one):
+                text = one.message().as_bytes().replace(b"\\n", b"\\r\\n")
+                return not self.connection.sendmail(one.from_email, one.recipients(), text)
 
     class Subclass(smtp.EmailBackend):
         def send_messages(self, messages):
@@ -500,18 +508,19 @@ WRAPPED = """
 @pytest.mark.parametrize("stream", ["transactional", "marketing"])
 @pytest.mark.parametrize("outer, passed", [
     ("Logging", "lambda one: one"), ("Logging", "lambda one: pickle.loads(pickle.dumps(one))"),
-    ("Logging", "with_reply_to"), ("Subclass", None)])
+    ("Logging", "with_reply_to"), ("Signing", "lambda one: one"), ("Subclass", None)])
 def test_behind_a_wrapper_only_smtp_shows_the_other_recipients(own, shop, outer, passed, stream):
     ann, bob, cy = (f"{name}@example.org" for name in ("ann", "bob", "cy"))
     gone = stopped(own, stream="*", topic="*", reason="legal")
     given = {"outer": outer, "passed": passed, "stream": stream,
-             "fields": {"to": [gone, ann], "cc": [bob], "bcc": [cy]}}
+             "fields": {"to": [gone, ann], "cc": [bob], "bcc": [cy], "headers": {"Resent-To": bob}}}
     assert shop.run(WRAPPED, **given, by_headers=True) == [[ann], [bob], [cy]]
     shop.run(WRAPPED, **given, by_headers=False)
     shop.run(WRAPPED, **given | {"fields": {"bcc": [ann, bob]}}, by_headers=False)
     assert shop.sink.recipients == [ann, bob, cy, ann, bob]
     assert [(one["To"], one["Cc"]) for one in map(parsed, shop.sink.mails)] == [
         *[(f"{gone}, {ann}", bob)] * 3, *[(None, None)] * 2]
+    assert parsed(shop.sink.mails[0]).get_all("Resent-To") == [bob]
     # Django 5 builds a shallow copy's message from the original.
     if passed == "with_reply_to" and shop.run("import django; result = django.VERSION[0]") > 5:
         assert parsed(shop.sink.mails[0])["Reply-To"] == "help@example.com"

@@ -209,8 +209,7 @@ class Mailing:
                 providers.move_raw_headers(made)
             return
         if not transport.obeys_envelope or transport.may_delegate:
-            hidden = show_only_own(made)
-            show_to_envelope_backends(made, hidden, transport)
+            show_to_envelope_backends(made, show_only_own(made))
         if state.message_id:
             made.extra_headers["Message-ID"] = state.message_id
         if transport.is_sendgrid and state.is_delivered:

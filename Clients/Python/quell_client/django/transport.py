@@ -4,7 +4,7 @@
 
 import contextlib
 import functools
-from typing import Any, Dict
+from typing import Any, Dict, Set
 
 from django.core.mail.backends import base, smtp
 
@@ -15,6 +15,18 @@ from .providers import implements
 ENVELOPE_PACKAGES = {"django", "django_ses", "django_amazon_ses"}
 
 
+def packages_of(backend: Any) -> Set[str]:
+    """The packages of a backend's class and of its bases, without the base of all backends."""
+    return {kind.__module__.partition(".")[0] for kind in type(backend).__mro__
+            if kind is not base.BaseEmailBackend}
+
+
+def obeys_envelope(backend: Any) -> bool:
+    """Whether a backend is, or extends, one that delivers to `recipients()`."""
+    return not is_anymail(backend, "AnymailBaseBackend") and bool(
+        packages_of(backend) & ENVELOPE_PACKAGES)
+
+
 class Transport:
     """Connects on demand, and again after an error."""
 
@@ -22,9 +34,7 @@ class Transport:
         self.backend, self._is_connected = backend, False
         self.is_smtp = isinstance(backend, smtp.EmailBackend)
         self.is_anymail = is_anymail(backend, "AnymailBaseBackend")
-        packages = {kind.__module__.partition(".")[0] for kind in type(backend).__mro__
-                    if kind is not base.BaseEmailBackend}
-        self.obeys_envelope = not self.is_anymail and bool(packages & ENVELOPE_PACKAGES)
+        packages, self.obeys_envelope = packages_of(backend), obeys_envelope(backend)
         # A subclass with its own `send_messages` may pass a copy on to any other backend.
         sender = next((kind for kind in type(backend).__mro__ if "send_messages" in vars(kind)),
                       type(backend))

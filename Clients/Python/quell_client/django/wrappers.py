@@ -11,40 +11,41 @@ Django tells a message nothing about its backend, so that is read from the stack
 import functools
 import inspect
 import sys
-from typing import Any, Dict, Optional
+from typing import Any, Dict
 
 from django.core.mail.backends.base import BaseEmailBackend
 
-from .transport import ENVELOPE_PACKAGES, Transport
+from .transport import obeys_envelope
 
 
-def show_to_envelope_backends(made: Any, hidden: Dict[str, Any], transport: Transport) -> None:
+def show_to_envelope_backends(made: Any, hidden: Dict[str, Any]) -> None:
     """Replaces the method with which `message()` writes To and Cc.
 
     Replacing `message` itself would ignore what a wrapper changes in a shallow copy. If Django
     stops calling this method, the other recipients stay hidden.
     """
     if hidden:
-        trusted = id(transport.backend) if transport.obeys_envelope else None
-        made._set_list_header_if_not_empty = functools.partial(set_header, hidden, trusted)
+        made._set_list_header_if_not_empty = functools.partial(set_header, hidden)
 
 
-def set_header(hidden: Dict[str, Any], trusted: Optional[int], built: Any, name: str,
-               entries: Any) -> None:
+def set_header(hidden: Dict[str, Any], built: Any, name: str, entries: Any) -> None:
     """A header that the wrapper has set itself takes precedence."""
     made = sys._getframe(1).f_locals["self"]  # This may be the wrapper's copy of Quell's copy.
-    if name not in hidden or name in made.extra_headers or not is_for_envelope(trusted):
+    shown = {key: value for key, value in hidden.items() if key not in made.extra_headers}
+    if not is_for_envelope():
+        shown.clear()
+    if name not in shown:
         type(made)._set_list_header_if_not_empty(made, built, name, entries)
-    elif hidden[name] is not None:
-        built[name] = hidden[name]
+    for key, value in shown.items():
+        if value is not None and (key == name or key.title() == f"Resent-{name}"):
+            built[key] = value
 
 
-def is_for_envelope(trusted: Optional[int]) -> bool:
-    """Whether the innermost backend runs an envelope package's code, or has the ID `trusted`."""
+def is_for_envelope() -> bool:
+    """Whether the innermost backend on the stack delivers to the envelope."""
     frame = inspect.currentframe()
     while frame:
         if isinstance(backend := frame.f_locals.get("self"), BaseEmailBackend):
-            package = frame.f_globals.get("__name__", "").partition(".")[0]
-            return package in ENVELOPE_PACKAGES or id(backend) == trusted
+            return obeys_envelope(backend)
         frame = frame.f_back
     return False
