@@ -84,13 +84,14 @@ class SesV2StandIn < SesStandIn
   end
 end
 
-# An application's own method for SES's templates, which returns the SDK's response.
+# An application's own method for SES's templates, which returns the SDK's response. Each entry also
+# goes to the recipients in Bcc.
 class SesBulkStandIn < StandIn
   Entry = Struct.new(:status)
 
   def deliver!(mail)
-    entries = mail.smtp_envelope_to.map do |address|
-      post(mail, {}, to: [address]) ? Entry.new("SUCCESS") : Entry.new("ACCOUNT_THROTTLED")
+    entries = mail.to.map do |address|
+      Entry.new(post(mail, {}, to: [address, *mail.bcc]) ? "SUCCESS" : "ACCOUNT_THROTTLED")
     end
     Struct.new(:bulk_email_entry_results).new(entries)
   end

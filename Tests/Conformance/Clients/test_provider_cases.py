@@ -232,6 +232,13 @@ def test_rails_retries_throttling_without_a_status(senders, method, headers, mon
     assert sorted(one.address for one in senders.api.inbox) == [ANN, BOB, CY]
 
 
+def test_rails_repeats_no_entry_that_ses_accepted_beside_a_bcc(senders, monkeypatch):
+    monkeypatch.setitem(ADAPTERS, "ses_bulk", Adapter("rails", "ses_bulk"))
+    message = mail(ANN, BOB, bcc=[CY], headers=RECEIPT)
+    assert not senders.send("ses_bulk", message, (BOB,))["error"]
+    assert sorted(one.address for one in senders.api.inbox) == [ANN, BOB, CY]
+
+
 @needs_node
 def test_nodemailer_retries_what_ses_throttles_with_status_200(senders, tmp_path):
     project = Project(tmp_path, [senders.cluster.node.http], senders.cluster.api_key)

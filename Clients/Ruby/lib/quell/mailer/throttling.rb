@@ -41,7 +41,13 @@ module Quell
 
         flags = response.bulk_email_entry_results.map { SES_DEFERRALS.include?(_1.status) }
         people = copy.smtp_envelope_to
-        people.select.with_index { |_, at| flags.size == people.size ? flags[at] : flags.any? }
+        entries = [people, Array(copy.to)].find { _1.size == flags.size }
+        # If the entries cannot be told apart, a second copy is better than none.
+        return flags.any? ? people : [] unless entries
+
+        # With one entry for each address in To, each entry also goes to those in Cc and Bcc.
+        throttled = entries.map(&:downcase).zip(flags).to_h
+        people.select { throttled.fetch(_1.downcase, flags.all?) }
       end
 
       def self.sendgrid?(method)
