@@ -8,6 +8,7 @@ Each connection has a role:
     502         passes them on, and returns a gateway's error
     503         returns a balancer's error
     cut off     returns `unknown`
+    denying     returns `unknown` in place of the node's `allow`
 
 An address may also be `dead`, which ignores attempts to connect.
 """
@@ -74,6 +75,10 @@ class OneUrl(contextlib.ExitStack):
     def play(self, role, asked):
         if role == "cut off":
             return reply(results(asked, decision="unknown") | {"class": "transactional"})
+        if role == "denying":
+            found = self.api.ok("POST", asked.path, json.loads(asked.body))
+            is_denied = found["results"][0]["decision"] == "deny"
+            return reply(found) if is_denied else self.play("cut off", asked)
         if role == "503":
             return reply(b"<html>", "503 Down")
         self.passed.append(json.loads(asked.body))

@@ -385,7 +385,7 @@ export class Quell {
   /** Addresses that one node cannot decide, because it is cut off, go to the next node. */
   async #decideBatch(
     path: string, given: Question, items: Item[], deadline: number, claim = new TagClaim(),
-    isRepeat = false,
+    wasDelayed = false,
   ): Promise<Verdict[]> {
     const message = given.message ||
       (given.preview ? undefined : sharedMessageId(items.map((one) => one.address)));
@@ -415,7 +415,7 @@ export class Quell {
           asked.every((index) => (verdicts[index]?.decision ?? "unknown") === "unknown");
         const body = !question.tag ? JSON.stringify(fields) : (attempt: Attempt) => JSON.stringify(
           isCurrent() && claim.take(attempt) ? fields :
-            { ...fields, tag: undefined, uncounted_tag: question.tag });
+            { ...fields, tag: undefined, uncounted_tag: question.tag, tag_links: true });
         const found = await race.nextUsable({
           request: { method: "POST", path, body },
           read: (response) => {
@@ -451,7 +451,7 @@ export class Quell {
     if (failure.isRefusal) throw failure.toError();
     // A program that was too busy to send the request in time has not seen an outage.
     const wasBusy = busyMillis() - busyBefore > this.#deadlineMs / 2;
-    if (this.#respondedAt !== undefined && wasBusy && !isRepeat && !isRejected) {
+    if (this.#respondedAt !== undefined && wasBusy && !wasDelayed && !isRejected) {
       const later = performance.now() + this.#deadlineMs;
       return this.#decideBatch(path, question, items, later, claim, true);
     }

@@ -2,19 +2,29 @@
 //
 // A frequency cap counts a recipient once for each message ID, so all attempts share an ID. A
 // campaign counts every request with `tag`, so only one attempt at a time has it. The others send
-// `uncounted_tag`, which only the rules see.
+// `uncounted_tag`, which only the rules and the links get.
 
 import { randomUUID } from "node:crypto";
 
-/** An address that differs from the node's spelling of it at most in case. */
-const PLAIN_ADDRESS = /^[\w.%+'=-]+@[a-z\d.-]*[a-z\d]$/i;
+/** What may differ between two spellings of a local part, once its accents are split off. */
+const VARIABLE = /[^a-z\d._+-]/g;
+/** A domain that may be a spelling of any other. */
+const UNUSUAL_DOMAIN = /[^a-z\d.-]|\.$/;
 
 /** @internal Undefined if two addresses may be one person, whom a cap must count twice. */
 export function sharedMessageId(addresses: readonly string[]): string | undefined {
-  const people = addresses.filter((one) => one.includes("@"));
-  const areDistinct = people.length < 2 || people.every((one) => PLAIN_ADDRESS.test(one)) &&
-    new Set(people.map((one) => one.toLowerCase())).size === people.length;
-  return areDistinct ? randomUUID() : undefined;
+  const domains = new Map<string, Set<string>>();
+  for (const address of addresses) {
+    const text = address.normalize("NFKD").toLowerCase();
+    const at = text.lastIndexOf("@");
+    if (at < 0) continue;
+    const local = text.slice(0, at).replace(VARIABLE, "");
+    const domain = UNUSUAL_DOMAIN.test(text.slice(at + 1)) ? "*" : text.slice(at + 1);
+    const seen = domains.get(local);
+    if (seen && (domain === "*" || seen.has(domain) || seen.has("*"))) return undefined;
+    domains.set(local, (seen ?? new Set<string>()).add(domain));
+  }
+  return randomUUID();
 }
 
 /** @internal The right to send `tag`, which goes to the first attempt that connects. */
@@ -22,6 +32,8 @@ export class TagClaim {
   #holder?: object;
 
   take(attempt: object): boolean {
+    // Its first connection was reset, so its next response does not show what was counted.
+    if (this.#holder === attempt) this.#holder = {};
     if (this.#holder) return false;
     this.#holder = attempt;
     return true;

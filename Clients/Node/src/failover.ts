@@ -69,7 +69,7 @@ export class Race<T> {
       const { attempt } = ended;
       running.delete(attempt);
       if ("value" in ended) {
-        this.#noteResponse(attempt, call.decisions?.(ended.value) ?? ["allow"]);
+        this.#noteResponse(attempt, call.decisions?.(ended.value) ?? []);
         return ended;
       }
       const { failure } = ended;
@@ -130,7 +130,9 @@ export class Race<T> {
       if (this.#spent.has(one)) return false;
       if (one.wasReused && this.#running.has(one)) return failsOpen || call.isRepeatable;
       const { pool } = one.node;
-      const count = this.#attempts.filter(({ node }) => node === one.node).length;
+      // Repeats must not pile up on a node that is slow or accepts no connection.
+      const count = this.#attempts.filter(
+        (other) => other.node === one.node && (this.#running.has(other) || !other.address)).length;
       return failsOpen && (one.isUndecided || count < Math.max(2, pool.addressCount)) &&
         (!pool.isDown || pool.takeRenewal());
     });

@@ -6,7 +6,7 @@ namespace Quell;
 
 /**
  * @internal The body of a call's requests. A campaign counts every check with `tag`, so only one
- * attempt at a time has it. The others send `uncounted_tag`, which only the rules see.
+ * attempt at a time has it. The others send `uncounted_tag`, which is not counted.
  */
 final class Body
 {
@@ -20,7 +20,7 @@ final class Body
     {
         $fields = array_filter($fields, fn ($one) => $one !== null);
         $this->json = json_encode($fields, JSON_THROW_ON_ERROR);
-        $renamed = array_diff_key($fields, ['tag' => 0]);
+        $renamed = array_diff_key($fields, ['tag' => 0]) + ['tag_links' => true];
         $this->uncounted = $isCheck && isset($fields['tag'])
             ? json_encode(['uncounted_tag' => $fields['tag']] + $renamed) : null;
     }

@@ -235,7 +235,9 @@ final class Client
             }
         };
         try {
-            $this->nodes()->post($path, $body, $deadline, $read, failsOpen: $failsOpen);
+            $nodes = $this->nodes();
+            $more = $nodes instanceof HttpNodes ? compact('failsOpen') : [];
+            $nodes->post($path, $body, $deadline, $read, ...$more);
         } catch (Unavailable $error) {
             $isRejected = $error->getCode() === Unavailable::REJECTED;
             $result = ['reason' => $error->getMessage(), 'rejected' => $isRejected];

@@ -64,14 +64,20 @@ final class Endpoint
     }
 
     /**
-     * The name's IPv4 addresses. The lookup has no timeout, so call this only after curl's own
-     * lookup has just succeeded.
+     * The name's addresses; without the extension `sockets`, only those of IPv4. The lookup has no
+     * timeout, so call this only after curl's own lookup has just succeeded.
      *
      * @return list<string>
      */
     public function addresses(): array
     {
-        return array_values(array_unique(gethostbynamel($this->host()) ?: []));
+        if (!function_exists('socket_addrinfo_lookup')) {
+            return array_values(array_unique(gethostbynamel($this->host()) ?: []));
+        }
+        $found = socket_addrinfo_lookup($this->host(), null, ['ai_socktype' => SOCK_STREAM]) ?: [];
+        $all = array_map(fn ($one) => socket_addrinfo_explain($one)['ai_addr'], $found);
+        $all = array_map(fn ($one) => $one['sin_addr'] ?? $one['sin6_addr'], $all);
+        return array_values(array_unique($all));
     }
 
     /**
@@ -83,7 +89,8 @@ final class Endpoint
     {
         $usual = str_starts_with($this->url, 'https:') ? 443 : 80;
         $port = parse_url($this->url, PHP_URL_PORT) ?? $usual;
-        return "{$this->host()}:$port:" . implode(',', $addresses);
+        $entries = array_map(fn ($one) => str_contains($one, ':') ? "[$one]" : $one, $addresses);
+        return "{$this->host()}:$port:" . implode(',', $entries);
     }
 
     private function host(): string

@@ -13,7 +13,6 @@ interface Nodes
      * @param array<string, mixed> $body
      * @param \Closure(array<mixed>): mixed $read
      * @param string $id The idempotency key, if any.
-     * @param bool $failsOpen Whether mail is sent unchecked if the call fails.
      */
     public function post(
         string $path,
@@ -22,7 +21,6 @@ interface Nodes
         \Closure $read,
         string $id = '',
         string $method = 'POST',
-        bool $failsOpen = false,
     ): mixed;
 
     /** True for a few seconds after a request has timed out. */

@@ -143,7 +143,9 @@ final class Race
         if (!$this->failsOpen) {
             return false;
         }
-        $earlier = array_filter($this->started, fn ($other) => $other->node === $one->node);
+        // Repeats must not pile up on a node that is slow or accepts no connection.
+        $earlier = array_filter($this->started, fn ($other) => $other->node === $one->node
+            && (isset($this->running[spl_object_id($other->curl)]) || !$other->hasSent()));
         $new = array_filter($earlier, fn ($other) => !$other->wasReused());
         return ($one->isUndecided || count($earlier) < 2 || count($new) < count($one->nextOrder()))
             && (self::now() >= $one->node->downUntil || $one->node->takeRenewal());

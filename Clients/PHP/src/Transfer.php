@@ -73,7 +73,7 @@ final class Transfer
         return [...array_slice($all, $tried + 1), ...array_slice($all, 0, $tried + 1)];
     }
 
-    private function hasSent(): bool
+    public function hasSent(): bool
     {
         return curl_getinfo($this->curl, CURLINFO_REQUEST_SIZE) > 0;
     }

@@ -76,6 +76,7 @@ class Question(NamedTuple):
     attributes: Pairs = ()
     preview: bool = False
     uncounted_tag: Optional[str] = None
+    tag_links: bool = False
     # In place of `attributes`: those of each address of one batch.
     each: Tuple[Pairs, ...] = ()
 
@@ -83,6 +84,7 @@ class Question(NamedTuple):
         """The members of a request about the addresses at these positions."""
         own = [dict(self.each[index]) for index in indices] if self.each else None
         return {**self._asdict(), "each": None, "preview": self.preview or None,
+                "tag_links": self.tag_links or None,
                 "attributes": own or dict(self.attributes) or None}
 
     def identified(self, addresses: List[str]) -> "Question":
@@ -91,9 +93,11 @@ class Question(NamedTuple):
             return self
         return self._replace(message=new_message_id(list(map(mailbox, addresses))))
 
-    def uncounted(self) -> "Question":
+    def uncounted(self, tag_links: bool = True) -> "Question":
         """For messages that the campaign may have counted before."""
-        return self._replace(tag=None, uncounted_tag=self.tag) if self.tag else self
+        if not self.tag:
+            return self
+        return self._replace(tag=None, uncounted_tag=self.tag, tag_links=tag_links)
 
     def parts(
             self, addresses: List[str], attributes: Optional[ManyAttributes],
@@ -209,14 +213,16 @@ class AsyncClient:
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
             refs: Optional[Iterable[Optional[str]]] = None, message: Optional[str] = None,
             tag: Optional[str] = None, attributes: Optional[ManyAttributes] = None,
-            uncounted_tag: Optional[str] = None,
+            uncounted_tag: Optional[str] = None, tag_links: bool = False,
             fail_open_after: Optional[float] = None) -> Awaited[PreparedAnswers]:
         """As `prepare`, for any number of addresses; the results come in their order.
 
         `uncounted_tag` is a tag that only the rules see, for messages that were counted before.
+        With `tag_links`, the links carry it too.
         """
         people = listed(addresses)
-        question = Question(stream, topic, message, tag, uncounted_tag=uncounted_tag)
+        question = Question(
+            stream, topic, message, tag, uncounted_tag=uncounted_tag, tag_links=tag_links)
         recipients = list(zip(people, checked_refs(refs, len(people))))
         parts = [(asked, recipients[part]) for asked, part
                  in question.parts(people, attributes, 0 if refs is None else REF_COST)]

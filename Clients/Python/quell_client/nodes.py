@@ -21,7 +21,7 @@ IDLE_CONNECTIONS = 32
 REST_SECONDS = 3.0
 # The least time between two renewals of a connection that has returned `unknown` or 503.
 RENEWAL_SECONDS = 1.0
-# For so long after mail has failed open, that limit applies to repeats too.
+# For so long after mail has failed open, `RENEWAL_SECONDS` also limits repeats.
 OUTAGE_SECONDS = 5.0
 
 
@@ -79,12 +79,12 @@ class Node:
     async def ask(self, attempt: "Attempt", request: Callable[[], Request]) -> Reply:
         """The node's response. Calls `request` each time that there is a connection to write to."""
         idle = self._take_idle()
-        if idle and (attempt.is_repeat or (idle.has_failed and self._allow_renewal())):
-            attempt.is_renewal = True
-            if idle.has_failed:
-                idle.end()
-            else:
-                self._idle.append(idle)
+        # A node that is cut off still denies. So a call that may fail open begins on the old
+        # connection, which stays open until a new one has brought a decision.
+        if idle and (attempt.is_repeat or (
+                idle.has_failed and not attempt.may_fail_open and self._allow_renewal())):
+            attempt.is_renewal = attempt.is_spare = True
+            self._idle.append(idle)
         elif idle:
             attempt.is_reused, attempt.address = True, idle.address
             try:
@@ -108,7 +108,7 @@ class Node:
             self._renewed_at = time.monotonic()
 
     def allow_repeat(self) -> bool:
-        """Whether a call that is about to fail open may connect again. It must then do so."""
+        """Whether a call that is about to fail open may connect again. Uses up a renewal."""
         return self._allow_renewal() or time.monotonic() >= self.outage_until
 
     def close(self, opened_before: float = math.inf) -> None:
@@ -117,6 +117,12 @@ class Node:
             if connection.opened_at < opened_before and connection.is_own:
                 connection.end()
         self._idle = [one for one in self._idle if one.opened_at >= opened_before]
+
+    def discard(self, connection: Connection) -> None:
+        """Closes a connection, unless another call has taken it."""
+        if connection in self._idle:
+            self._idle.remove(connection)
+            connection.end()
 
     def _allow_renewal(self) -> bool:
         if time.monotonic() < self._renewed_at + RENEWAL_SECONDS:
@@ -154,13 +160,15 @@ class Node:
 class Attempt:
     """One request to one node. A repeat always uses a new connection."""
 
-    def __init__(self, node: Node, deadline: float, is_repeat: bool) -> None:
+    def __init__(self, node: Node, deadline: float, is_repeat: bool, may_fail_open: bool) -> None:
         self.node, self.start, self.deadline = node, time.monotonic(), deadline
-        self.is_repeat = is_repeat
+        self.is_repeat, self.may_fail_open = is_repeat, may_fail_open
         self.address: Optional[Address] = None
         self.connection: Optional[Connection] = None
         # Whether the connection was idle before, and whether it is new in place of an idle one.
         self.is_reused = self.is_renewal = False
+        # Whether an older connection is still open, so that a failure leaves no use for this one.
+        self.is_spare = False
         self.failure: Optional[Failure] = None
         # Whether the response was `unknown` or 503.
         self.is_undecided = False
@@ -195,6 +203,8 @@ class Attempt:
 
     def _avoid(self) -> None:
         self.node.rest()
+        if self.is_spare and self.connection:
+            self.node.discard(self.connection)
         if self.address:
             self.node.dialer.avoid(self.address)
 

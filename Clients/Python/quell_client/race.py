@@ -108,7 +108,7 @@ class Race(Generic[Read]):
         interval = max(min(self._patience, (self._deadline - last) / (left + 1)), LEAST_SECONDS)
         if self._running and now < last + interval:
             return last + interval - now
-        # The best hope is a node that has had no new connection yet, and then one that accepts any.
+        # Attempts on reused connections are repeated first, and those that never connected last.
         for attempt in sorted(self._attempts, key=lambda one: (not one.is_reused, not one.address)):
             if attempt not in self._repeated and self._allow_repeat(attempt):
                 self._repeat(attempt)
@@ -133,9 +133,11 @@ class Race(Generic[Read]):
             return False
         if attempt.is_reused and failure is None:
             return True
-        # An attempt that has not connected has tried all addresses, or is still doing so.
+        # Repeats must not pile up on a slow node. One dial covers all addresses of a name.
         most = max(2, node.dialer.address_count) if attempt.address else 2
-        return sum(one.node is node for one in self._attempts) < most and node.allow_repeat()
+        count = sum(one.node is node and (one in self._running.values() or not one.address)
+                    for one in self._attempts)
+        return count < most and node.allow_repeat()
 
     def _repeat(self, attempt: Attempt) -> None:
         self._repeated.append(attempt)
@@ -144,7 +146,7 @@ class Race(Generic[Read]):
         self._start(attempt.node, is_repeat=True)
 
     def _start(self, node: Node, is_repeat: bool = False) -> None:
-        attempt = Attempt(node, self._deadline, is_repeat)
+        attempt = Attempt(node, self._deadline, is_repeat, self._may_fail_open)
         self._attempts.append(attempt)
         self._running[asyncio.ensure_future(self._run(attempt))] = attempt
 

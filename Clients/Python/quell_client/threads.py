@@ -37,7 +37,7 @@ Result = TypeVar("Result")
 
 
 class Call(Generic[Result]):
-    """As the result of `asyncio.run_coroutine_threadsafe`, whose lock both threads take."""
+    """Replaces `asyncio.run_coroutine_threadsafe`, whose lock an interrupted caller could keep."""
 
     def __init__(self, work: Callable[[], Coroutine[Any, Any, Result]],
                  loop: asyncio.AbstractEventLoop) -> None:
@@ -236,7 +236,7 @@ class Client:
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",
             refs: Optional[Iterable[Optional[str]]] = None, message: Optional[str] = None,
             tag: Optional[str] = None, attributes: Optional[ManyAttributes] = None,
-            uncounted_tag: Optional[str] = None,
+            uncounted_tag: Optional[str] = None, tag_links: bool = False,
             fail_open_after: Optional[float] = None) -> PreparedAnswers:
         """As `prepare`, for any number of addresses; the results come in their order."""
         people = listed(addresses)
@@ -245,7 +245,8 @@ class Client:
         return self._background().run(
             lambda client: client.prepare_many(
                 people, stream=stream, topic=topic, refs=names, message=message, tag=tag,
-                attributes=given, uncounted_tag=uncounted_tag, fail_open_after=fail_open_after))
+                attributes=given, uncounted_tag=uncounted_tag, tag_links=tag_links,
+                fail_open_after=fail_open_after))
 
     def observe(
             self, addresses: Iterable[str], *, stream: str, topic: str = "*",

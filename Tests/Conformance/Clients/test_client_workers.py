@@ -185,6 +185,8 @@ def test_a_bad_first_connection_is_no_outage(failure):
 @pytest.mark.parametrize("addresses, has_id", [
     (["änn@example.com"], True), ([ANN, f"Bob <{BOB}>", "nobody"], True),
     ([ANN, f"Ann <{ANN.upper()}>"], False), ([ANN, '"ann"@example.com'], False),
+    ([ANN, "jörg@example.com", "r&d@bücher.example"], True),
+    (["jörg@example.com", "JO\u0308RG@example.com"], False),
     ([ANN, ANN + "."], False), (["a@bücher.example", "a@xn--bcher-kva.example"], False)])
 def test_two_messages_to_one_recipient_share_no_id(addresses, has_id):
     with Pretender(allow) as node, Client([node.url], "key", deadline=DEADLINE) as quell:

@@ -396,11 +396,17 @@ CONDITIONS = {
     **{f"the first connection: {role}": Condition(new=(role, "healthy")) for role in ROLES},
     "three connections without a decision": Condition(
         new=("cut off", "503", "cut off", "healthy"), repeats=3),
+    "three connections that fail in different ways": Condition(
+        "cut off", ("502", "reset", "healthy"), repeats=3),
+    "a reset, and then a connection without a decision": Condition(
+        "reset", ("cut off", "healthy"), repeats=2),
     "two addresses: dead": Condition(addresses=("dead", "dead"), repeats=0),
     **{f"two addresses: {role}": Condition(addresses=(role, role), repeats=2) for role in ROLES},
-    **{f"an outage: {role}": Condition(role, (role,), repeats=3) for role in ROLES[2:]},
+    **{f"an outage: {role}": Condition(role, (role,), repeats=3) for role in ROLES[1:]},
+    "an outage: only the idle connection denies": Condition("denying", ("503",), repeats=3),
 }
 CLIENTS = ("python", "django", "nodemailer", *FRAMEWORKS, "swift")
+CONNECT_FOR_EACH_CALL = ("rails", "swift")
 # A silent connection costs a third of this time.
 SILENCE_DEADLINE = 15
 BLOCKED = "blocked@example.org"
@@ -460,13 +466,16 @@ def seen(request: pytest.FixtureRequest, own: Cluster,
 # In an outage, Django calls the Python client again until FAIL_OPEN_AFTER has passed.
 @pytest.mark.parametrize("client, title", [
     (client, title) for client in CLIENTS for title, case in CONDITIONS.items()
-    if not (client == "django" and case.is_outage)])
+    if not (client == "django" and case.is_outage)
+    and not (client in CONNECT_FOR_EACH_CALL and case.old == "denying")])
 def test_condition(seen: dict[tuple[str, str], Any], client: str, title: str) -> None:
     if (client, title) not in seen:
         pytest.skip("the client is not built, or this machine permits no mount namespace")
     case, found = CONDITIONS[title], seen[client, title].result()
     right, mails = ["sent"] + ["suppressed", "sent"] * 5, len(found.statuses)
-    if case.is_outage:
+    if case.old == "denying":
+        assert found.statuses == [one.replace("sent", "unchecked") for one in right]
+    elif case.is_outage:
         assert found.statuses == ["unknown" if client == "swift" else "unchecked"] * mails
     elif client == "swift":
         # It never fails open, so it keeps one mail for each bad connection instead of repeating.
@@ -477,13 +486,13 @@ def test_condition(seen: dict[tuple[str, str], Any], client: str, title: str) ->
     # During an outage, a client may try one new connection a second.
     extra = case.repeats + case.is_outage * int(found.seconds)
     assert found.requests <= mails + extra
-    # Ruby and Swift connect for each call.
-    assert found.connections <= (mails if client in ("rails", "swift") else 1) + extra
+    keeps_none = client in CONNECT_FOR_EACH_CALL or case.new[-1] == "reset"
+    assert found.connections <= (mails if keeps_none else 1) + extra
     if found.first:
         assert len({one["message"] for one in found.first}) == 1
     if found.first and client != "swift":
-        assert [(one.get("tag"), one.get("uncounted_tag")) for one in found.first] == [
-            (TAG, None)] + [(None, TAG)] * (len(found.first) - 1)
+        tags = [tuple(map(one.get, ("tag", "uncounted_tag", "tag_links"))) for one in found.first]
+        assert tags == [(TAG, None, None)] + [(None, TAG, True)] * (len(tags) - 1)
 
 
 # Each program asks about a free address, and then twice about a blocked one. A request about HELD
@@ -559,6 +568,17 @@ def test_mail_that_waits_leaves_a_cut_off_node(own: Cluster, language: str) -> N
         assert (ask(), len(url.asked)) == ("unknown", 1)
         eventually(lambda: ask() == "allow", "a new connection")
         assert [ask(), ask()] == ["allow"] * 2
+
+
+@needs_node
+def test_node_shares_an_id_unless_two_addresses_may_be_one(own: Cluster, tmp_path: Path) -> None:
+    lists = [["ann@x.org", "jörg@x.org", "r&d@bücher.example"], ["jörg@x.org", "JO\u0308RG@x.org"],
+             ["a@bücher.example", "a@xn--bcher-kva.example"], ["ann@x.org", '"ann"@x.org.']]
+    with Pretender(lambda asked: reply(results(asked))) as proxy:
+        Project(tmp_path, [proxy.url], own.api_key).evaluate("""
+            for (const list of given.lists) await client().check(list, NEWS);
+            return null;""", lists=lists)
+    assert ["message" in json.loads(one.body) for one in proxy.asked] == [True, False, False, False]
 
 
 @needs_node

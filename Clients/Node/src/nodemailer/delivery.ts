@@ -9,7 +9,7 @@ import type { FailOpen } from "../outage";
 import type { ChosenOptions } from "./options";
 import { watchHeaders } from "./providers";
 import {
-  hiddenThrottling, isNetworkError, isThrottled, refusalStatus, refusesSender,
+  throttlingErrorIn, isNetworkError, isThrottled, refusalStatus, refusesSender,
 } from "./refusals";
 import type { RecipientResult } from "./results";
 import { type Mail, obeysEnvelope, POOL, submit, type Transport } from "./shapes";
@@ -24,6 +24,8 @@ const UNCHECKED_MILLIS = 60_000;
 export interface Context {
   quell: Quell;
   failOpen?: FailOpen;
+  /** Has the deadline of `failOpen`, for copies of its streams that cannot leave unchecked. */
+  hurried: Quell;
   logger: Logger;
   /** True once the provider has refused Quell's return path. */
   keepsSender: boolean;
@@ -78,7 +80,9 @@ export class Delivery {
   async check(): Promise<void> {
     const { stream, topic, tag, attributes } = this.options;
     const question = { stream, topic, attributes, message: this.capId };
-    const { quell } = this.failOpen ?? this.context;
+    const { failOpen, context } = this;
+    const mayFailOpen = failOpen && !this.template.errorWith(this.#link ?? NO_LINK);
+    const quell = mayFailOpen ? failOpen.quell : failOpen ? context.hurried : context.quell;
     this.#answer = this.#unchecked = undefined;
     try {
       if (this.#link) {
@@ -95,8 +99,7 @@ export class Delivery {
         this.#answer = toSend[0] ?? toDrop[0] ?? toRetry[0];
         if (toSend[0]) this.#link = this.#chooseLink(toSend[0]);
       }
-      if (this.failOpen && this.#answer.isOutage &&
-          !this.template.errorWith(this.#link ?? NO_LINK)) {
+      if (mayFailOpen && this.failOpen && this.#answer.isOutage) {
         this.#unchecked = new Expiry(UNCHECKED_MILLIS);
       }
     } catch (error) {
@@ -155,7 +158,7 @@ export class Delivery {
       watchHeaders(copy, transport) : undefined;
     try {
       const result = await submit(transport, copy);
-      const throttling = hiddenThrottling(result);
+      const throttling = throttlingErrorIn(result);
       if (throttling) return this.#failure("retry", throttling);
       this.template.acceptedCopies += 1;
       if (hasLostHeaders?.() && !this.context.losesHeaders) {

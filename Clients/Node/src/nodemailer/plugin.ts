@@ -89,7 +89,10 @@ export function useQuell<T extends Transporter>(
     mode === "suppress" ? { unsubscribeHeaders: false, returnPath: false } : {});
   const failOpen = failOpenStreams &&
     new FailOpen(failOpenStreams, quell.hurried(failOpenAfterMs, true), logger);
-  const context: Context = { quell, failOpen, logger, keepsSender: false, losesHeaders: false };
+  const context: Context = {
+    quell, failOpen, hurried: failOpen ? quell.hurried(failOpenAfterMs) : quell, logger,
+    keepsSender: false, losesHeaders: false,
+  };
   const connections = transport.name === POOL && Number(transport.options?.maxConnections);
   const usual = Math.min(connections || DEFAULT_CONCURRENCY, BATCH_RECIPIENTS);
   const original = { name: transport.name, send: transport.send.bind(transport) };

@@ -21,7 +21,7 @@ const CONNECT_ERRORS = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN"];
 const SES_DEFERRAL = /^(ACCOUNT_?THROTTLED|ACCOUNT_?DAILY_?QUOTA_?EXCEEDED|TRANSIENT_?FAILURE)$/i;
 
 /** The error for a copy that SES has throttled inside a response with status 200, if any. */
-export function hiddenThrottling(result: unknown): Error | undefined {
+export function throttlingErrorIn(result: unknown): Error | undefined {
   const { BulkEmailEntryResults, Status } = (result ?? {}) as Record<string, unknown>;
   const entries = BulkEmailEntryResults ?? Status;
   // A copy has one recipient, and so one entry.

@@ -118,7 +118,8 @@ class Decider:
                 return self._client.prepare_many(
                     addresses, stream=question.stream, topic=question.topic, refs=refs,
                     message=question.message, tag=question.tag,
-                    attributes=dict(question.attributes), uncounted_tag=question.uncounted_tag)
+                    attributes=dict(question.attributes), uncounted_tag=question.uncounted_tag,
+                    tag_links=question.tag_links)
             arguments = seconds, question, list(zip(addresses, refs)), may_fail_open
             return self._client._background().run(lambda one: one._prepare_within(*arguments))
         except QuellError as error:

@@ -143,12 +143,12 @@ class Delivery:
         question, progress = self.state.choice.question, self.state.progress
         assert question, "a skipped message is never undecided"
         if self._key in progress.links or self._may_have_counted:
-            question = question.uncounted()
+            question = question.uncounted(tag_links=self._key not in progress.links)
         return question._replace(message=question.message or progress.cap_ids[self.address])
 
     @property
     def link(self) -> Prepared:
-        """The first `allow`, whose link has the tag."""
+        """The first `allow`, because the links of later checks have no tag."""
         return self.state.progress.links.get(self._key, self.prepared)
 
     def record(self, prepared: Prepared) -> None:

@@ -5,12 +5,12 @@ require "json"
 module Quell
   # The requests of one call. Before mail leaves unchecked, the call is repeated on new connections,
   # because one bad connection is no outage. A campaign counts every request with `tag`, so only one
-  # attempt at a time has it. The others send `uncounted_tag`, which only the rules see.
+  # attempt at a time has it. The others send `uncounted_tag`, which is not counted.
   class Attempts
     REPEATS = 3
 
     # `undecided` is true after `unknown` or 503, and `spent` once there is no reason to repeat it.
-    Attempt = Struct.new(:endpoint, :repeat, :address, :status, :counts, :undecided, :spent)
+    Attempt = Struct.new(:endpoint, :repeat, :address, :status, :counts, :undecided, :spent, :ended)
 
     attr_reader :all
 
@@ -27,7 +27,7 @@ module Quell
       attempt.counts = @tag&.pop(true)
       @json
     rescue ThreadError # Another attempt has the tag.
-      JSON.generate(@body.transform_keys(tag: :uncounted_tag))
+      JSON.generate(@body.transform_keys(tag: :uncounted_tag).merge(tag_links: true))
     end
 
     # Returns a further attempt, or nil.
@@ -46,6 +46,7 @@ module Quell
     end
 
     def note_failure(attempt, response)
+      attempt.ended = true
       found = decisions(response)
       refused = (300...500).cover?(attempt.status)
       attempt.undecided = attempt.status == 503 || found.include?("unknown")
@@ -67,7 +68,8 @@ module Quell
     def worth_repeating?(attempt)
       return false if attempt.spent
 
-      count = all.count { _1.endpoint == attempt.endpoint }
+      # Repeats must not pile up on a node that is slow or accepts no connection.
+      count = all.count { _1.endpoint == attempt.endpoint && !(_1.ended && _1.address) }
       attempt.undecided || count < [2, attempt.endpoint.address_count].max
     end
   end

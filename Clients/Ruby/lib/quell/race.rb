@@ -15,14 +15,14 @@ module Quell
     end
 
     # Yields each candidate with the block's value as it arrives. Leaving ends the other threads.
-    # When all candidates have failed or are overdue, `reserve` may return a further one.
-    def each(reserve = nil)
+    # When all candidates have failed or are overdue, the callback `repeat` may return another.
+    def each(repeat = nil)
       while (time = now) < @deadline
-        candidate = @waiting.shift || (reserve&.call if overdue_at <= time)
+        candidate = @waiting.shift || (repeat&.call if overdue_at <= time)
         start(candidate) if candidate
         break if @running.empty?
 
-        ended = wait(next_start(reserve, time))
+        ended = wait(next_start(repeat, time))
         yield ended, @running.delete(ended).value if ended
       end
     ensure
@@ -38,10 +38,10 @@ module Quell
 
     def overdue_at = unfinished.map { @overdue_at[_1] }.max || 0
 
-    def next_start(reserve, time)
+    def next_start(repeat, time)
       return [now + @patience, @deadline].min if @waiting.any?
 
-      reserve && overdue_at > time ? overdue_at : @deadline
+      repeat && overdue_at > time ? overdue_at : @deadline
     end
 
     def start(candidate)

@@ -101,7 +101,8 @@ module Quell
       def question
         { stream: @plan.stream, topic: @plan.topic, attributes: @plan.attributes,
           message: @plan.header("message") || @mail.quell_unfinished,
-          deadline: (@settings.fail_open_after if fail_open?), fails_open: fail_open? }
+          deadline: (@settings.fail_open_after if fail_open?),
+          **(fail_open? ? { fails_open: true } : {}) }
       end
 
       def prepare(addresses)
