@@ -505,10 +505,12 @@ WRAPPED = """
     """
 
 
-@pytest.mark.parametrize("stream", ["transactional", "marketing"])
-@pytest.mark.parametrize("outer, passed", [
-    ("Logging", "lambda one: one"), ("Logging", "lambda one: pickle.loads(pickle.dumps(one))"),
-    ("Logging", "with_reply_to"), ("Signing", "lambda one: one"), ("Subclass", None)])
+@pytest.mark.parametrize("outer, passed, stream", [
+    pytest.param(outer, passed, stream, marks=[pytest.mark.slow] * (stream != usual))
+    for stream in ("transactional", "marketing") for outer, passed, usual in [
+        ("Logging", "lambda one: pickle.loads(pickle.dumps(one))", "marketing"),
+        ("Logging", "with_reply_to", "marketing"), ("Logging", "lambda one: one", None),
+        ("Signing", "lambda one: one", "transactional"), ("Subclass", None, "transactional")]])
 def test_behind_a_wrapper_only_smtp_shows_the_other_recipients(own, shop, outer, passed, stream):
     ann, bob, cy = (f"{name}@example.org" for name in ("ann", "bob", "cy"))
     gone = stopped(own, stream="*", topic="*", reason="legal")
