@@ -193,7 +193,7 @@ struct ComparisonVerdictTests {
             Inspection(isRule: true),
             acting: 0,
             "inconclusive",
-            saying: "add a fixture"
+            saying: "list a fixture"
         ),
         Row("a rule that denied in traffic", Inspection(isRule: true), acting: 1, "promoted"),
         Row(

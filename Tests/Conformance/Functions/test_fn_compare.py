@@ -310,8 +310,10 @@ def test_a_node_of_0_7_0_is_named_and_stays_connected(fresh, tmp_path):
         good, new = site.activate(hook(tmp_path)), hook(tmp_path, "if (e.email) " + STORE)
         nodes = cluster.nodes + old
         logged = [node.log.stat().st_size for node in nodes]
-        done = quell("fn", "deploy", new, "--compare", "1h", env=site.env)
-        assert done.returncode == 75 and "no comparison from c7, r7:" in done.stderr, done
+        with site.comparing(new, time="1h") as job:
+            eventually(lambda: [one["name"] for one in site.row()["comparison"]["nodes"]
+                                if one["state"] == "silent"] == ["c7", "r7"], "both shadows")
+        assert job.returncode == 75 and "no comparison from c7, r7:" in job.said, job.said
         done = quell("fn", "deploy", new, "--compare", "1h",
                      env={**site.env, "QUELL_ADMIN_URL": old[0].admin})
         assert done.returncode == 75 and "no comparison from r7:" in done.stderr, done

@@ -97,10 +97,11 @@ struct ComparisonVerdict {
                 "it crashes or returns a 5xx status where the active version succeeds"
             )
         }
-        let silent: [String] = silentSince.filter {
-            isLast || overtime - $0.value >= ComparisonVerdict.silenceLimit
-        }.keys.sorted()
-        guard silent.isEmpty else { return .needsUpgrade(silent) }
+        if let since = silentSince.values.min(),
+            isLast || overtime - since >= ComparisonVerdict.silenceLimit
+        {
+            return .needsUpgrade(silentSince.keys.sorted())
+        }
         let unheard: [String] = counts.names { node in
             let isFresh: Bool = node.state == "reporting" && node.reportAge ?? overtime < overtime
             return !isFresh && !["stopped", "unreachable"].contains(node.state)
