@@ -24,11 +24,11 @@ OK = 'export default { fetch: () => new Response("ok") };\n'
 
 @pytest.mark.parametrize("name", ["greet", "check", "unsubscribe", "preferences"])
 def test_a_new_function_passes_its_tests(tmp_path, name):
-    """Each template, with its fixture and its test file."""
+    """Each template, with its fixtures and its test file."""
     run("new", name, "--language", "ts", cwd=tmp_path)
     rows = json.loads(run("test", name, "--json", cwd=tmp_path))["fixtures"]
-    assert [row["passed"] for row in rows] == [True, True], rows
-    assert rows[1]["fixture"].startswith("src/index.test.ts: ")
+    assert [row["passed"] for row in rows] == [True] * (3 if name == "check" else 2), rows
+    assert rows[-1]["fixture"].startswith("src/index.test.ts: ")
 
 
 @pytest.mark.integration
