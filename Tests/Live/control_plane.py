@@ -136,6 +136,7 @@ class Kubernetes:
                 pod.start()
             pod.meta = meta
             if "deletionTimestamp" in meta or event["type"] == "DELETED":
+                pod.deleted_at = pod.deleted_at or time.monotonic()
                 pod.deleted.set()
 
     def note(self, *words):

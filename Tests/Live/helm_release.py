@@ -60,7 +60,10 @@ class Release:
     def check(self, reader, host="quell"):
         """The decision, or what went wrong."""
         got = self.post("/v1/check", {"stream": "marketing", "addresses": [reader]}, host)
-        return got if isinstance(got, str) else got["results"][0]["decision"]
+        if isinstance(got, str):
+            return got
+        decision = got["results"][0]["decision"]
+        return json.dumps(got) if decision == "unknown" else decision
 
     def opt_out(self, reader):
         """`stored`, or what went wrong."""

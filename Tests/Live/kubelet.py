@@ -36,6 +36,7 @@ class Pod(threading.Thread):
         self.net, self.ip = f"pod{number}", f"10.244.0.{number}"
         self.deleted, self.is_ready, self.probed = threading.Event(), False, ""
         self.process, self.env, self.hook_code = None, {}, None
+        self.deleted_at = None
 
     def run(self):
         """Binds the pod to the only node, and runs its containers until it is deleted."""

@@ -4,7 +4,6 @@ import base64
 import json
 import re
 import ssl
-import time
 
 import pytest
 from quell_client import Client
@@ -147,9 +146,9 @@ def test_update_while_a_voter_is_down(kube):
     release.lose("quell-0")
     last = kube.pods["quell-2"]
     with release.no_request_fails("until the hook's limit"):
-        began = time.monotonic()
         release.upgrade("--set image.tag=missing")
-        outlast(60, since=began)
+        eventually(last.deleted.is_set, "the deletion")
+        outlast(60, since=last.deleted_at)
     eventually(lambda: not last.is_running(), "the limit")
     assert last.hook_code == 3
 
