@@ -157,8 +157,7 @@ extension RolloutStory {
         story.wait(millis: 3_000)
         #expect(story.wants == [[1, 7], [2, 7]], "a frozen peer is left after two seconds")
         story.piece(0, by: 1)
-        story.piece(0, by: 2)
-        for number in 1...3 {
+        for number in 0...3 {
             story.wait(millis: 3_000)
             story.piece(UInt32(number), by: 2)
         }
