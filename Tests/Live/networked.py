@@ -45,9 +45,9 @@ class Networked(Cluster):
         super().__init__(directory, *flags, nodes=nodes)
         self.network = network
 
-    def start(self):
+    def start(self, program=None):
         """Founds on loopback, moves, and waits until all are linked and ready."""
-        super().start()
+        super().start(program=program)
         done = quell("dev", "stop", "--dir", self.dir)
         assert done.returncode == 0, done
         if self.network.host(0).startswith("127."):

@@ -38,6 +38,14 @@ struct LineStory {
         }
     }
 
+    /// Plays a seed, and returns how many copies of the backlog the line's pages have carried.
+    static func copiesCount(seed: UInt64) -> Double {
+        var story: LineStory = LineStory(seed: seed, bug: nil)
+        story.writeWhileCut()
+        story.catchUp()
+        return Double(story.line.pageBytes) / Double(settingsCount * settingBytes)
+    }
+
     private init(seed: UInt64, bug: SeededBugs.Bug?) {
         kind = Kind.allCases[Int(seed % 4)]
         hasFaults = seed / 4 % 2 == 1
@@ -152,6 +160,14 @@ struct LineStory {
                 Issue.record("\(violation)")
             }
         }
+    }
+
+    @Test("three voters that pull from one site share most of its pages")
+    func votersShare() {
+        // All three ask for the first of four pages, which alone makes 1.5 copies.
+        let seeds: [UInt64] = [1, 9, 17, 25, 33]
+        let copies: [Double] = seeds.map(LineStory.copiesCount).sorted()
+        #expect(copies[copies.count / 2] < 2)
     }
 
     @Test(

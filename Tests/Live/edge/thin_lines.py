@@ -71,8 +71,8 @@ class ThinLine(Line):
         self.restart()
 
     def restart(self) -> None:
-        """Restarts the count of bytes towards the site, and the schedule of resets."""
-        self.since, self.bytes_down = time.monotonic(), 0
+        """Restarts the counts of bytes to and from the site, and the schedule of resets."""
+        self.since, self.bytes_down, self.bytes_up = time.monotonic(), 0, 0
 
     def is_forgotten(self, frame: bytes, now: float) -> bool:
         """Whether this is a segment of a connection from before the latest reset."""
@@ -101,6 +101,7 @@ class ThinLine(Line):
                     continue
                 is_down = end == self.ends[0]
                 self.bytes_down += len(frame) * is_down
+                self.bytes_up += len(frame) * (not is_down)
                 free[end] = max(free[end], now) + len(frame) * 8e-3 / self.shape.kbits
                 heapq.heappush(held, (free[end] + self.seconds, self.ends[is_down], frame))
             while held and held[0][0] <= time.monotonic():
@@ -111,14 +112,14 @@ class ThinSites(Networked):
     """Three voters, and a replica for each shape. The replicas cannot reach each other."""
 
     def __init__(self, directory: Path, network: Distances, shapes: list[Shape],
-                 *flags: str) -> None:
-        super().__init__(directory, network, "--loops", "1", "--busy-wait-us", "0", *flags,
-                         nodes=VOTERS)
-        self.shapes = shapes
+                 *flags: str, program: Path | None = None) -> None:
+        resting = [] if program else ["--busy-wait-us", "0"]  # early releases lack this option
+        super().__init__(directory, network, "--loops", "1", *resting, *flags, nodes=VOTERS)
+        self.shapes, self.program = shapes, program
         self.lines: dict[Node, ThinLine] = {}
 
     def start(self) -> "ThinSites":
-        super().start()
+        super().start(self.program)
         for index in range(self.network.count):
             # With another congestion control, such as BBR, loss would cost far less.
             run("ip", "-n", self.network.name(index), "route", "replace",
