@@ -311,8 +311,8 @@ struct RolloutWatch {
         if let active = done.activated.digest, active != packed.digest, done.activated.trial == nil
         {
             text =
-                "warning: version \(active.prefix(12)) is still active, so a rollback would now "
-                + "remove that version, and not the refused one\n" + text
+                "warning: do not roll back; the earlier version \(active.prefix(12)) is still "
+                + "active, and a rollback would now remove it\n" + text
         }
         let isUnhealthy: Bool = result.outcome == .unhealthy
         // A comparison has printed its findings, and `fn status` no longer has them.
