@@ -45,6 +45,8 @@ class OneUrl(contextlib.ExitStack):
         self.roles, self.upcoming = {}, ["healthy"]
         # The bodies that the node has received.
         self.passed = []
+        # Called once, when the next request arrives.
+        self.on_request = None
         self.servers = [self.enter_context(Pretender(self.respond, (ADDRESSES[-1], 0)))]
         port = self.servers[0].server_address[1]
         self.url = f"http://{NAME if addresses else ADDRESSES[-1]}:{port}"
@@ -67,6 +69,9 @@ class OneUrl(contextlib.ExitStack):
 
     def respond(self, asked):
         with self.lock:
+            if self.on_request:
+                self.on_request()
+                self.on_request = None
             if asked.connection not in self.roles:
                 self.roles[asked.connection] = self.upcoming[0]
                 self.upcoming = self.upcoming[1:] or self.upcoming

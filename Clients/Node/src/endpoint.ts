@@ -43,6 +43,8 @@ export class Attempt {
   slowAt = 0;
   overdueAt = 0;
   wasReused = false;
+  /** True if a pooled connection was closed, so that the request went out again. */
+  hasReconnected = false;
   address?: string;
   /** True after `unknown` or 503. */
   isUndecided = false;
@@ -135,6 +137,7 @@ export class Endpoint {
           const wasClosed = sent.reusedSocket && ["ECONNRESET", "EPIPE"].includes(error.code ?? "");
           if (!attempt || !wasClosed || signal.aborted) return reject(error);
           closeIdle(attempt.agent);
+          attempt.hasReconnected = true;
           return resolve(undefined);
         });
         if (attempt) {

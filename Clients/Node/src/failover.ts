@@ -123,7 +123,8 @@ export class Race<T> {
 
   /** The node to ask again on a new connection, if any. */
   #repeat(call: Call<T>): Endpoint | undefined {
-    if (this.#attempts.filter((one) => one.isRepeat).length === REPEATS) return undefined;
+    const most = REPEATS - Number(this.#attempts.some((one) => one.hasReconnected));
+    if (this.#attempts.filter((one) => one.isRepeat).length >= most) return undefined;
     // After a rejection, mail does not fail open.
     const failsOpen = call.failsOpen && ![...this.#failures.values()].some((one) => one.isRejected);
     const failed = this.#attempts.find((one) => {
@@ -131,8 +132,9 @@ export class Race<T> {
       if (one.wasReused && this.#running.has(one)) return failsOpen || call.isRepeatable;
       const { pool } = one.node;
       // Repeats must not pile up on a node that is slow or accepts no connection.
-      const count = this.#attempts.filter(
-        (other) => other.node === one.node && (this.#running.has(other) || !other.address)).length;
+      // The silence of a reused connection says nothing about the node.
+      const count = this.#attempts.filter((other) => other.node === one.node && !other.wasReused &&
+        (this.#running.has(other) || !other.address)).length;
       return failsOpen && (one.isUndecided || count < Math.max(2, pool.addressCount)) &&
         (!pool.isDown || pool.takeRenewal());
     });

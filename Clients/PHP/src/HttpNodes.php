@@ -45,7 +45,6 @@ final class HttpNodes implements Nodes
         bool $failsOpen = false,
     ): mixed {
         $start = Race::now();
-        $deadline = $start + $seconds;
         $isCheck = in_array($path, ['/v1/check', '/v1/prepare'], true);
         $sent = new Body($body, $isCheck);
         $nodes = $this->nodes;
@@ -53,8 +52,8 @@ final class HttpNodes implements Nodes
         usort($nodes, fn ($a, $b) => ($a->restingUntil > $start) <=> ($b->restingUntil > $start));
         $race = new Race(
             $nodes,
-            fn (Transfer $one) => $this->configure($one, $method, $path, $sent, $id, $deadline),
-            $deadline,
+            fn (Transfer $one) => $this->configure($one, $method, $path, $sent, $id),
+            $seconds,
             // Even the last node gets two such fractions of the time.
             $seconds / (count($nodes) + 1),
             $isCheck || $id !== '' || $method === 'GET',
@@ -86,6 +85,8 @@ final class HttpNodes implements Nodes
         } finally {
             foreach ($race->stop() as $slow) {
                 $slow->node->restingUntil = Race::now() + self::REST_SECONDS;
+                $causes[] = "{$slow->node->url}: timed out";
+                $codes[] = CURLE_OPERATION_TIMEDOUT;
             }
         }
         $race->fail();
@@ -125,13 +126,13 @@ final class HttpNodes implements Nodes
         string $path,
         Body $body,
         string $id,
-        float $deadline,
     ): void {
         curl_setopt_array($transfer->curl, ($method === 'GET' ? [] : $body->curlOptions()) + [
             CURLOPT_URL => rtrim($transfer->node->url, '/') . $path,
             CURLOPT_CUSTOMREQUEST => $method,
             CURLOPT_RETURNTRANSFER => true,
-            CURLOPT_TIMEOUT_MS => max(1, (int) (($deadline - Race::now()) * 1000)),
+            // Race keeps the deadline. After a pause, curl would discard a waiting response.
+            CURLOPT_TIMEOUT_MS => 0,
             CURLOPT_HTTPHEADER => [
                 "Authorization: Bearer $this->key", 'Content-Type: application/json', 'Expect:',
                 ...($id === '' ? [] : ['Idempotency-Key: ' . rawurlencode($id)]),

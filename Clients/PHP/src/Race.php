@@ -17,6 +17,8 @@ final class Race
     private const DIAL_SECONDS = 0.25;
     /** How long an outage is remembered after the last call that failed. */
     private const OUTAGE_SECONDS = 5;
+    /** A call that runs this long after its deadline was held up by the program, not the nodes. */
+    private const LATE_SECONDS = 0.05;
 
     private readonly \CurlMultiHandle $multi;
     private readonly int $process;
@@ -25,6 +27,8 @@ final class Race
     /** @var array<int, Transfer> By the ID of the curl handle. */
     private array $running = [];
     private float $nextStart = 0;
+    private float $deadline;
+    private bool $wasHeldUp = false;
 
     /**
      * @param list<Endpoint> $waiting
@@ -35,13 +39,14 @@ final class Race
     public function __construct(
         private array $waiting,
         private readonly \Closure $configure,
-        private readonly float $deadline,
+        private readonly float $seconds,
         private readonly float $patience,
         private readonly bool $isRepeatable,
         public bool $failsOpen,
     ) {
         $this->multi = curl_multi_init();
         $this->process = getmypid();
+        $this->deadline = self::now() + $seconds;
     }
 
     public static function now(): float
@@ -49,11 +54,16 @@ final class Race
         return hrtime(true) / 1e9;
     }
 
-    /** Waits for the next transfer to end. Null if none is left. */
+    /** Waits for the next transfer to end. Null if none is left, or at the deadline. */
     public function next(): ?Transfer
     {
         while (true) {
             $before = self::now();
+            // A pause of this process is no outage, so the nodes get their time again, once.
+            $isLate = $before > $this->deadline + self::LATE_SECONDS;
+            if ($isLate && $this->failsOpen && !$this->wasHeldUp) {
+                [$this->deadline, $this->wasHeldUp] = [$before + $this->seconds, true];
+            }
             $this->startNext();
             if (!$this->running) {
                 return null;
@@ -69,6 +79,9 @@ final class Race
             if ($ended = curl_multi_info_read($this->multi)) {
                 $this->nextStart = 0;
                 return $this->remove($this->running[spl_object_id($ended['handle'])]);
+            }
+            if ($before >= $this->deadline) {
+                return null;
             }
             if (!$this->redial()) {
                 $this->wait($before);
@@ -144,10 +157,11 @@ final class Race
             return false;
         }
         // Repeats must not pile up on a node that is slow or accepts no connection.
-        $earlier = array_filter($this->started, fn ($other) => $other->node === $one->node
+        // The silence of a reused connection says nothing about the node.
+        $new = array_filter($this->started, fn ($other) => $other->node === $one->node
+            && !$other->wasReused()
             && (isset($this->running[spl_object_id($other->curl)]) || !$other->hasSent()));
-        $new = array_filter($earlier, fn ($other) => !$other->wasReused());
-        return ($one->isUndecided || count($earlier) < 2 || count($new) < count($one->nextOrder()))
+        return ($one->isUndecided || count($new) < 2 || count($new) < count($one->nextOrder()))
             && (self::now() >= $one->node->downUntil || $one->node->takeRenewal());
     }
 
@@ -191,6 +205,7 @@ final class Race
     private function wait(float $before): void
     {
         $times = [
+            $this->deadline,
             $this->waiting ? max($this->nextStart, self::now()) : $this->overdueAt(),
             ...array_column($this->running, 'redialsAt'),
         ];

@@ -91,6 +91,7 @@ class Node:
                 return await self._over(idle, attempt, request())
             except Broken:  # The node had closed it, or has been started again since.
                 attempt.is_reused, attempt.is_renewal, attempt.address = False, True, None
+                attempt.has_reconnected = True
         made, attempt.address = await self.dialer.dial(attempt.deadline)
         _, connection = await asyncio.get_running_loop().create_connection(
             Connection, sock=made, ssl=self._tls, server_hostname=self._server_name)
@@ -169,6 +170,8 @@ class Attempt:
         self.is_reused = self.is_renewal = False
         # Whether an older connection is still open, so that a failure leaves no use for this one.
         self.is_spare = False
+        # Whether the idle connection was closed, so that the request went out again.
+        self.has_reconnected = False
         self.failure: Optional[Failure] = None
         # Whether the response was `unknown` or 503.
         self.is_undecided = False

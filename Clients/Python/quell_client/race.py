@@ -98,8 +98,8 @@ class Race(Generic[Read]):
             self._start(self._waiting.pop(0))
             if self._waiting:
                 return self._patience
-        left = REPEATS - len(self._repeated)
-        if not left or not self._attempts:
+        left = REPEATS - len(self._repeated) - any(one.has_reconnected for one in self._attempts)
+        if left <= 0 or not self._attempts:
             return math.inf
         if not self._may_fail_open:
             return self._repeat_silent(now)
@@ -135,8 +135,9 @@ class Race(Generic[Read]):
             return True
         # Repeats must not pile up on a slow node. One dial covers all addresses of a name.
         most = max(2, node.dialer.address_count) if attempt.address else 2
+        # The silence of a reused connection says nothing about the node.
         count = sum(one.node is node and (one in self._running.values() or not one.address)
-                    for one in self._attempts)
+                    for one in self._attempts if not one.is_reused)
         return count < most and node.allow_repeat()
 
     def _repeat(self, attempt: Attempt) -> None:

@@ -383,6 +383,8 @@ class Condition(NamedTuple):
     addresses: tuple[str, ...] = ()
     # The most requests that the mails may need beyond one for each.
     repeats: int = 1
+    # Whether the worker is stopped from its first request until after the deadline.
+    is_paused: bool = False
 
     @property
     def is_outage(self) -> bool:
@@ -400,6 +402,9 @@ CONDITIONS = {
         "cut off", ("502", "reset", "healthy"), repeats=3),
     "a reset, and then a connection without a decision": Condition(
         "reset", ("cut off", "healthy"), repeats=2),
+    "a silent idle connection, and then a frozen node": Condition(
+        "silent", ("silent", "healthy"), repeats=2),
+    "a worker that is paused past its deadline": Condition(is_paused=True),
     "two addresses: dead": Condition(addresses=("dead", "dead"), repeats=0),
     **{f"two addresses: {role}": Condition(addresses=(role, role), repeats=2) for role in ROLES},
     **{f"an outage: {role}": Condition(role, (role,), repeats=3) for role in ROLES[1:]},
@@ -423,15 +428,22 @@ class Seen(NamedTuple):
     first: list[dict[str, Any]]
 
 
+def pause(worker: Worker, seconds: float) -> None:
+    worker.program.send_signal(signal.SIGSTOP)
+    threading.Timer(seconds, worker.program.send_signal, [signal.SIGCONT]).start()
+
+
 def live_through(worker: Worker, case: Condition) -> Seen:
     """Sends to a free and a blocked address in turn, so that a late answer would show."""
     with OneUrl(worker.cluster, case.addresses) as url:
         # Elsewhere, a client that waited for its deadline would hang the test.
         is_silent = "silent" in (case.old, *case.new, *case.addresses)
-        worker.use(url.url, SILENCE_DEADLINE if is_silent else 20 * DEADLINE)
+        worker.use(url.url, SILENCE_DEADLINE if is_silent or case.is_paused else 20 * DEADLINE)
         if case.old != "healthy":
             assert worker.send(address()) == "sent"
         url.change(case.old, case.new)
+        if case.is_paused:
+            url.on_request = lambda: pause(worker, SILENCE_DEADLINE + 1)
         before, start = url.asked, time.monotonic()
         statuses, first = [worker.send(address())], list(url.passed)
         statuses += [worker.send(who) for _ in range(5) for who in (BLOCKED, address())]
@@ -466,7 +478,7 @@ def seen(request: pytest.FixtureRequest, own: Cluster,
 # In an outage, Django calls the Python client again until FAIL_OPEN_AFTER has passed.
 @pytest.mark.parametrize("client, title", [
     (client, title) for client in CLIENTS for title, case in CONDITIONS.items()
-    if not (client == "django" and case.is_outage)
+    if not (client == "django" and case.is_outage) and not (client == "swift" and case.is_paused)
     and not (client in CONNECT_FOR_EACH_CALL and case.old == "denying")])
 def test_condition(seen: dict[tuple[str, str], Any], client: str, title: str) -> None:
     if (client, title) not in seen:

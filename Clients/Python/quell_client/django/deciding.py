@@ -9,6 +9,7 @@ from typing import Dict, List, Optional, Sequence, Set
 from ..client import Question
 from ..errors import QuellError
 from ..nodes import Failure
+from ..outages import LATE_SECONDS
 from ..prepared import Prepared
 from ..threads import Client
 from .failures import NotSent, RequestRefused, logger
@@ -92,7 +93,7 @@ class Decider:
                 delivery.waive_check()
 
     def _ask(self, deliveries: List[Delivery], seconds: Optional[float],
-             may_fail_open: bool) -> List[Delivery]:
+             may_fail_open: bool, was_held_up: bool = False) -> List[Delivery]:
         """One attempt, which returns undecided recipients. None fails open without being asked."""
         groups: Dict[Question, List[Delivery]] = {}
         for delivery in deliveries:
@@ -100,11 +101,17 @@ class Decider:
                 groups.setdefault(delivery.question, []).append(delivery)
         undecided: List[Delivery] = []
         for question, group in groups.items():
+            due = time.monotonic() + (seconds or math.inf)
             answers = self._prepare(question, group, seconds, may_fail_open)
+            is_late = time.monotonic() > due + LATE_SECONDS
             for delivery, prepared in zip(group, answers):
                 delivery.record(prepared)
                 if prepared.person and not prepared.is_transactional:
                     self._note_marketing(question.stream)
+            # A pause of this process is no outage, so the nodes get their time again, once.
+            if may_fail_open and is_late and not was_held_up:
+                outage = [one for one in group if one.is_undecided and one.prepared._is_outage]
+                self._ask(outage, seconds, may_fail_open, was_held_up=True)
             undecided += [one for one in group if one.is_undecided]
             if undecided and not may_fail_open:
                 break

@@ -4,10 +4,14 @@ module Quell
   # Runs one block for several candidates, each in its own thread, under one deadline. A candidate
   # starts when another has finished, or has been silent for `patience` seconds.
   class Race
+    # A race that runs this long after its deadline was held up by the program, not by the nodes.
+    LATE_SECONDS = 0.05
+
     def initialize(candidates, seconds, patience, &request)
       @waiting = candidates.dup
       @request = request
       @deadline = now + seconds
+      @spare_seconds = seconds
       @patience = patience
       @running = {}.compare_by_identity
       @overdue_at = {}.compare_by_identity
@@ -17,7 +21,7 @@ module Quell
     # Yields each candidate with the block's value as it arrives. Leaving ends the other threads.
     # When all candidates have failed or are overdue, the callback `repeat` may return another.
     def each(repeat = nil)
-      while (time = now) < @deadline
+      while (time = now) < @deadline || (repeat && extend_after_pause(time))
         candidate = @waiting.shift || (repeat&.call if overdue_at <= time)
         start(candidate) if candidate
         break if @running.empty?
@@ -35,6 +39,15 @@ module Quell
     private
 
     def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+
+    # A pause of this process is no outage, so the candidates get their time again, once.
+    def extend_after_pause(time)
+      return false unless @spare_seconds && time > @deadline + LATE_SECONDS
+
+      @deadline = time + @spare_seconds
+      @spare_seconds = nil
+      true
+    end
 
     def overdue_at = unfinished.map { @overdue_at[_1] }.max || 0
 
