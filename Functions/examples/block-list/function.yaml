@@ -20,7 +20,8 @@ smoke:
   - request: fixtures/person.http
     expect: fixtures/person.txt
   # Put an entry of your own lists into each of these, so that `--compare` sees both denials.
-  # They have no `expect`, because a download may drop the entry.
+  # Fixtures are deployed as plain text, so do not use a real person's address. They have no
+  # `expect`, because a download may drop the entry.
   - request: fixtures/blocked-address.http
   - request: fixtures/blocked-domain.http
 build:

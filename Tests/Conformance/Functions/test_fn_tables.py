@@ -39,7 +39,8 @@ def large(tmp_path_factory):
     (folder / "lists" / "addresses.csv").write_text(rows, encoding="utf-8-sig")
     run("build", folder)
     built = folder / ".build" / "block-list.qfn"
-    assert built.stat().st_size > PIECE and b"example.net" not in built.read_bytes().lower()
+    listed = built.read_bytes().lower().replace(b"address=trap@example.net", b"")  # A fixture.
+    assert built.stat().st_size > PIECE and b"example.net" not in listed
     return built
 
 
