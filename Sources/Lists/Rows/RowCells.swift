@@ -267,11 +267,14 @@ struct PeopleReader: Sendable {
         if states.isAmbiguous { return ambiguousLine = ambiguousLine ?? line }
         guard state.isOptOut || isAudience else { return batch.skipped.add(line: line) }
         var reason = exception ?? reason(cells, line, &batch, otherwise: state.reason)
+        let mayExpire: Bool = reason?.mayExpire == true
         if person == nil, !cells.isAddressExport { reason = states.lasting(reason) }
         if isJudged, reason == nil || reason == .manual {
             let places: [Range<Int>] =
                 reason == nil ? [] : [cells[.reason]] + cells.states.map(\.place)
-            reason = reasonWithoutGuess(reason, cells, places, line) { $0.reasonsOfStops }
+            reason = reasonWithoutGuess(reason, cells, places, line) {
+                $0.reasonsOfStops(onlyPermanent: mayExpire)
+            }
         }
         var date = cells[.createdAt]
         if person == nil, !isAudience, reason == .erasure, !states.options.allowsErasure {
@@ -363,7 +366,10 @@ struct PeopleReader: Sendable {
         _ batch: inout ListBatch
     ) -> SecondRecord? {
         let defaultReason: Reason = states.options.reason ?? .imported
-        guard let objection = states.objection(beside: first ?? defaultReason) else { return nil }
+        let isNarrow: Bool =
+            first == nil && defaultReason == .imported && isForEssentialStream(cells)
+        guard let objection = states.objection(beside: first ?? defaultReason, isNarrow: isNarrow)
+        else { return nil }
         var reason: Reason =
             reasonWithoutGuess(objection.reason, cells, [objection.place], line) { _ in
                 objection.reasonsOfColumns

@@ -293,8 +293,11 @@ struct ListStates: Sendable {
     }
 
     /// The reasons that the names of columns give for stopping the row that was judged last.
-    var reasonsOfStops: [Reason?] {
+    ///
+    /// `onlyPermanent` leaves out a soft bounce or a pause that has given way to another cell.
+    func reasonsOfStops(onlyPermanent: Bool) -> [Reason?] {
         cells.filter { stops($0) || columns[$0.column].values[$0.value].isMatch }
+            .filter { !onlyPermanent || stopsForGood($0) }
             .map { columns[$0.column].role.reasonOfStop }
     }
 
