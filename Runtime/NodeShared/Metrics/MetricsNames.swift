@@ -297,7 +297,7 @@ enum MetricName: String, CaseIterable {
         case .functionDiffering:
             "Responses of a shadow version that differed from those of the active version."
         case .functionLoosened:
-            "Checks that a shadow version allowed and the active version denied."
+            "Checks that only a shadow version allowed, and requests whose suppression it lost."
         case .functionDenied: "Messages that a check function denied or postponed, by reason."
         case .functionServerErrors: "Responses of HTTP functions with status 503 or another 5xx."
         case .functionPostponed:
