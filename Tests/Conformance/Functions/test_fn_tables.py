@@ -39,7 +39,7 @@ def large(tmp_path_factory):
     (folder / "lists" / "addresses.csv").write_text(rows, encoding="utf-8-sig")
     run("build", folder)
     built = folder / ".build" / "block-list.qfn"
-    listed = built.read_bytes().lower().replace(b"address=trap@example.net", b"")  # A fixture.
+    listed = built.read_bytes().lower().replace(b"trap@example.net", b"", 1)  # A fixture has it.
     assert built.stat().st_size > PIECE and b"example.net" not in listed
     return built
 

@@ -29,6 +29,7 @@ def check(tmp_path):
     shutil.copytree(ROOT / "Scripts", tmp_path / "Scripts")
     write(tmp_path, {
         "Scripts/setup.sh": "", "Scripts/build.sh": "", "Sources/a.swift": "", ".build/ran": "",
+        "Scripts/released.sh": f'#!/bin/sh\n[ $1 != --list ] || "{ROOT}/Scripts/released.sh" $1',
         ".gitignore": ".build\n__pycache__\n", "pytest.ini": "[pytest]\n",
         "Tests/Released/resumed.py": (ROOT / "Tests/Released/resumed.py").read_text(),
         **{f"Tests/Live/test_{name}.py": TEST for name in ("kubernetes", "container", "debian")}})
