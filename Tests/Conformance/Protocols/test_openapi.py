@@ -213,7 +213,7 @@ def test_answers_have_no_other_members(fresh):
 
 @pytest.mark.parametrize(
     "phases", ["coverage", pytest.param("coverage,fuzzing", marks=pytest.mark.slow)])
-@pytest.mark.parametrize("listener", LISTENERS)
+@pytest.mark.parametrize("listener", ["public", pytest.param("admin", marks=pytest.mark.slow)])
 @pytest.mark.integration
 def test_node_does_what_it_describes(described, listener, phases, tmp_path):
     """No undocumented status, type or body, no 5xx for bad input, no route without its key.

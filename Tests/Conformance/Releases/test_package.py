@@ -71,6 +71,7 @@ def test_the_package_has_all_of_it(packages):
         path.rstrip(".0123456789") for path in modes}
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_tarball_on_glibc_2_34(packages, tmp_path):
     """In a root that has nothing but RHEL 9's versions of the C and C++ libraries."""
