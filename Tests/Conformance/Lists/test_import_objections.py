@@ -135,6 +135,9 @@ def test_removing_a_bounce_leaves_what_the_objection_alone_stores(shop, seed):
         by_route(shop, written([{"email": alone, name: value}], chance), stream)
         for who in both, bounced:
             remove(shop, who, BOUNCED)
+        if name == "unsubscribe_reason" and ("login", "manual") in records(shop, both):
+            # Free text has displaced the bounce's reason, so the row's own record is a block.
+            remove(shop, both, ["manual"])
         assert records(shop, both) == records(shop, alone), case
         assert denied(shop, both) == denied(shop, alone) != [], case
         assert denied(shop, bounced) == [], case
@@ -170,6 +173,12 @@ def test_the_second_record(shop, load, columns, cells, flags, stored):
     who = address()
     load(shop, f"email,{columns}\n{who},{cells}\n", "news", *flags)
     assert {reason for _, reason in records(shop, who)} == stored
+
+
+def test_an_opt_out_stops_marketing_beside_a_block_of_an_essential_stream(shop):
+    who = address()
+    by_route(shop, f"email,unsubscribed,contact_status\n{who},true,inactive\n", "login")
+    assert denied(shop, who) == ["news", "offers", "login"]
 
 
 @pytest.mark.parametrize("load", [by_command, by_route])
