@@ -1,6 +1,7 @@
 // Which leases reach checks.
 
 import Cluster
+import Suppression
 import Testing
 
 private let lease: Lease = Lease(asOfNanos: 100, generation: 1)
@@ -24,6 +25,16 @@ private func gate(_ condition: WritableKeyPath<LeaseGate, Bool>) -> LeaseGate {
         #expect(gate(\.awaitsAcceptance).admit(lease) == .void)
         #expect(gate(\.suspectsLostWrites).admit(lease) == .void)
         #expect(gate(\.hasLostTime).admit(lease) == .void)
+    }
+
+    @Test("a voter with damaged settings takes part in neither phase of a vote")
+    func votes() {
+        let ballot: Ballot = Ballot(round: 1, node: NodeID(raw: 1))
+        let voters: VoterSet = VoterSet(generation: 2, slots: [])
+        for message: Message in [.prepare(generation: 2, ballot), .accept(ballot, voters)] {
+            #expect(LeaseGate().mayAnswer(message))
+            #expect(!gate(\.hasDamagedSettings).mayAnswer(message))
+        }
     }
 
     @Test("only lost writes and lost time make the lease itself untrustworthy")

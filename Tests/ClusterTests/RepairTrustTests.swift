@@ -73,6 +73,26 @@ private struct Story {
         #expect(story.isOver(3) && !isStranded())
     }
 
+    @Test("new damage discards finished and running comparisons")
+    func damagedAgain() {
+        var story: Story = Story()
+        story.trust.exchanged(with: node(2))
+        story.trust.begin(held: set(5))
+        story.compared(with: 3)
+        #expect(!story.isOver(3), "n2 may have the record that was lost since")
+
+        story.told(set(5), by: 3)
+        story.trust.asks(node(3))
+        story.trust.begin(held: set(5))
+        story.trust.proved(node(3))
+        #expect(!story.isOver(3), "this comparison began before the damage")
+
+        story.compared(with: 3)
+        #expect(story.isOver(3))
+        story.trust.begin(held: set(5))
+        #expect(!story.isOver(3))
+    }
+
     @Test("dropping a consent restarts the quarantine", arguments: [false, true])
     func dropped(hasBug: Bool) {
         var story = Story()

@@ -1,5 +1,6 @@
 """SIGSTOP: nodes that stand still, with questions waiting in their sockets, under load or idle."""
 
+import contextlib
 import select
 import signal
 import time
@@ -173,3 +174,33 @@ def test_one_loop_stalled(fresh, figure):
            f"{len(late)} after it, none of these allowed")
     for link in idle:
         link.close()
+
+
+@pytest.mark.slow
+def test_a_cache_node_acknowledges_only_what_every_thread_can_learn(fresh):
+    """A stalled worker thread has room for 16,384 messages, and each opt-out needs one."""
+    if not stall.may_trace():
+        pytest.skip("only root may trace a thread of a node")
+    cluster = fresh(caches=1)
+    (cache,), room, count = cluster.caches, 16_384, 0
+    with contextlib.ExitStack() as stack:
+        links = [stack.enter_context(connected(cluster, cache)) for _ in range(128)]
+
+        def is_acknowledged(link):
+            """A missing reply is the expected end; on a slow machine, it only comes sooner."""
+            return bool(select.select([link], [], [], 3)[0]) and link.recv(64) == b":1\r\n"
+
+        with stall.stalled(cache.pid, "serving-0"):
+            for link in links:
+                link.sendall(resp("PING"))
+            outlast(1)
+            eventually(lambda: select.select(links, [], [], 0)[0], "the other thread's reply")
+            served = [link for link in select.select(links, [], [], 0)[0] if link.recv(64)]
+            while count <= room:
+                for number, link in enumerate(served, count):
+                    link.sendall(resp("SADD", "marketing:news", f"r{number}@example.org"))
+                if not all(map(is_acknowledged, served)):
+                    break
+                count += len(served)
+    assert count <= room
+    eventually(lambda: one_click(cache, Api(cache).token(address())).status == 200, "a new click")

@@ -218,6 +218,26 @@ def test_a_cursor_accuses_unless_it_is_forged(fresh):
     assert present(first, cursor).status == 200 and first.is_ready(), "it was accepted"
 
 
+def test_an_undecided_report_withholds_the_lease(fresh):
+    """The replica has a valid lease, and cannot get the newer one that would prove the loss."""
+    cluster = fresh("--staleness-bound", "600s")
+    voter = cluster.node
+    replica = joiner(cluster, "r1", "z1", voter.entry["peer"])
+    nodes = [voter, replica]
+    kept = snapshots(nodes)
+    before = sealed_cursor(voter)
+    Api(voter).suppress(late := address())
+    cursor = sealed_cursor(voter, unlike=before)
+    go_back(nodes, kept)
+    replica.wait_ready()
+    voter.kill()
+    eventually(lambda: replica.metric("quell_peer_linked_nodes") == 0, "no connection")
+    assert decisions(replica, [late]) == {"allow"}
+    present(replica, cursor)
+    eventually(lambda: decisions(replica, [late]) == {"unknown"}, "no lease")
+    assert "lost writes" not in why_unready(replica)
+
+
 def test_a_cache_node_accuses(fresh):
     """It stayed up, and its holder had told it what was durable."""
     cluster = fresh(caches=1)

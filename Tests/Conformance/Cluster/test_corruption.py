@@ -287,6 +287,35 @@ def test_accepting_waits_for_the_other_nodes(fresh, tmp_path):
         assert found.count("deny") == 59, "all three had lost the first record"
 
 
+def test_new_damage_discards_the_earlier_comparisons(fresh, tmp_path):
+    """Both nodes have lost one record. After they have compared, n1 loses one that n2 still has."""
+    cluster = fresh(*NO_REPAIR, nodes=2)
+    people = fill(cluster, 5, tmp_path)
+    first, second = cluster.nodes
+    for node in cluster.nodes:
+        assert node.stop() in (0, None)
+    for node in cluster.nodes:
+        delete(node, count=1)
+        node.run(wait=False)
+    linked(*cluster.nodes)
+
+    def compare():
+        repair_at(cluster, first)
+        eventually(lambda: "every node" in first.status()["why"], "no other node can help")
+    compare()
+    flip_bit(first, rows(first)[1][0].value_at[9])
+    # The first pass finds the damage, and the second ends after the node has dealt with it.
+    second.kill()
+    for _ in range(2):
+        repair_at(cluster, first, "--deep", "--dry-run")
+    refused = quell("recover", "accept", "--cluster", cluster.file)
+    assert refused.returncode != 0 and "another node may" in refused.stderr, refused
+    second.run(wait=False)
+    linked(*cluster.nodes)
+    compare()
+    assert [result["decision"] for result in Api(first).check_many(people)].count("deny") == 4
+
+
 def test_a_collision_denies_no_receipt(fresh):
     """The filter ignores a hash's first byte, so this record shares the person's fingerprint."""
     cluster = fresh()

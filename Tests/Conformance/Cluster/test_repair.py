@@ -111,6 +111,24 @@ def test_mended_by_another(three, tmp_path):
     eventually(lambda: victim.status()["ready"], "n2 trusts itself again")
 
 
+def test_pulled_records_reach_the_peer_that_was_compared_first(three):
+    """Only n3 has the record, and n1 compares with it last."""
+    first, second, _ = three.nodes
+    person = address()
+    Api(first).suppress(person)
+    three.settle()
+    for node in first, second:
+        assert node.stop() in (0, None)
+        assert delete(node) == 1
+    for node in first, second:
+        node.run(wait=False)
+    linked(*three.nodes)
+    code, answer = repair_at(three, first)
+    moved = [(row["peer"], row["pushed"], row["pulled"]) for row in answer["peers"]]
+    assert (code, moved) == (0, [("n2", 1, 0), ("n3", 0, 1)]), answer
+    eventually(lambda: Api(second).decision(person) == "deny", "the record at n2")
+
+
 def test_said_again(three):
     """An opt-out whose mark has vanished, said again under the same key, is done anew: whoever
     hears yes is suppressed at once, where it was said."""

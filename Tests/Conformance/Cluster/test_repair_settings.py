@@ -2,18 +2,22 @@
 
 import contextlib
 import json
+import struct
 
 import lmdb
 import pytest
 
 from api import Api
-from cluster import address, call, eventually, quell
+from cluster import DEADLINE, address, call, eventually, quell
 from corruption import flip_bit, rows
 from fn import has_noted, runs
 from joining import joiner
+from member import FRAME, PING, PONG, Member
 from planted import linked, repair, repair_at, settings
 
 NO_REPAIR = ("--repair-interval", "0")
+# The first two bytes of peer messages (Docs/internals/formats.md).
+PREPARE, PROMISED, DECLINED = b"\1\x09", b"\1\x0a", b"\1\x0d"
 
 
 def must(cluster, *words):
@@ -117,6 +121,54 @@ def test_repair_compares_settings(fresh, direction):
     victim.kill()
     victim.run()
     assert status_with(victim, key) == 401
+
+
+def test_repaired_settings_reach_earlier_peers_and_cache_nodes(fresh):
+    """Only n3 has the revocation. n1 compares with it last, and the cache node cannot reach it."""
+    cluster = fresh(*NO_REPAIR, nodes=3)
+    first, second, third = cluster.nodes
+    key = forget_a_revocation(cluster, first, is_hidden=True)
+    second.stop()
+    replace_settings(second, settings(first), is_hidden=True)
+    third.stop()
+    third.run(command=[*third.command, "--advertise", "127.0.0.2"], wait=False)
+    for node in first, second:
+        node.run(wait=False)
+    linked(*cluster.nodes)
+    cache = joiner(cluster, "c1", "z1", first.entry["peer"], second.entry["peer"],
+                   flags=(("--storage-mode", "cache"),))
+    assert [status_with(node, key) for node in (first, second, cache)] == [200] * 3
+    code, report = repair_at(cluster, first)
+    assert (code, [row["peer"] for row in report["peers"]]) == (0, ["n2", "n3"]), report
+    assert status_with(second, key) == 401
+    eventually(lambda: status_with(cache, key) == 401, "the revocation at the cache node")
+
+
+@pytest.mark.parametrize("is_damaged", [False, True])
+def test_only_a_voter_with_intact_settings_votes(fresh, is_damaged):
+    """A voter that has promised a ballot declines a lower one without waiting for its disk."""
+    cluster = fresh()
+    node = cluster.node
+    cluster.add_key("check")
+    if is_damaged:
+        node.stop()
+        row = next(row for row in rows(node, b"registers")[1] if b"/key-" in row.key)
+        flip_bit(node, row.value_at[-1])
+        node.run(wait=False)
+        wait_damaged(node)
+    key = bytes.fromhex((cluster.dir / "keys/cluster.key").read_text().split()[0])
+    kinds = set()
+    with contextlib.closing(Member(key).link(node.entry["peer"])) as peer:
+        peer.stream.settimeout(DEADLINE)
+        for ballot in 2, 1:
+            peer.send(PREPARE + struct.pack(">QQQ", 2, ballot, peer.node))
+        # The first pong can overtake the answers of the same turn.
+        for _ in range(3):
+            peer.send(bytes(8), PING)
+            while (frame := peer.frame())[0] != PONG:
+                if frame[0] == FRAME:
+                    kinds.add(frame[1][:2])
+    assert kinds.isdisjoint({PROMISED, DECLINED}) == is_damaged, kinds
 
 
 def test_scheduled_repair_compares_and_verifies_settings(fresh):

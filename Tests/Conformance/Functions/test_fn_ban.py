@@ -7,8 +7,9 @@ import pytest
 
 from api import Api, problem
 from check_functions import check_function
-from cluster import Cluster, address, call, eventually
-from fn import admin, deploy, fn, function, get, greet, greets, has_noted, runs
+from cluster import Cluster, address, call, eventually, quell
+from dark import put_back, snapshot
+from fn import admin, deploy, deploy_shipped, fn, function, get, greet, greets, has_noted, runs
 
 
 @pytest.fixture(scope="module")
@@ -133,6 +134,29 @@ def test_nothing_is_left(tmp_path):
         assert told(cluster, "rollback", "greet", "--to", second)["digest"] == second
         assert greets(cluster.node, "Second, Ada!\n")
         assert "no such function" in fn(cluster, "logs", "greeet", code=1)
+
+
+def test_a_cache_node_drops_a_ban_that_the_voters_have_lost(fresh):
+    """The voter's disk goes back to before the ban, while the cache node keeps running."""
+    cluster = fresh(caches=1)
+    voter, (cache,) = cluster.node, cluster.caches
+    deploy_shipped(cluster, "webhook")
+
+    def serving():
+        return (function(cache, "webhook") or {}).get("digest")
+    digest = eventually(serving, "the version at the cache node")
+    voter.stop()
+    disk = snapshot(voter)
+    voter.run()
+    assert quell("fn", "ban", digest, "--cluster", cluster.file).returncode == 0
+    eventually(lambda: serving() != digest, "the ban at the cache node")
+    voter.kill()
+    put_back(voter, disk)
+    voter.run(wait=False)
+    for verb in "hold", "accept":
+        eventually(lambda verb=verb: quell("recover", verb, "--cluster", cluster.file).returncode
+                   == 0, verb, every=0.5)
+    runs(cache, "webhook", digest)
 
 
 def test_who_may_ban_and_what(three):
