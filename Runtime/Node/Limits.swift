@@ -81,6 +81,8 @@ enum Limits {
     static let stalledTicks: UInt64 = 50
     /// Ticks between two checks that the data files exist: 0.5 s.
     static let dataCheckTicks: UInt64 = 5
+    /// Ticks that a starting cache node waits for a nearer source of functions: 2 s.
+    static let firstSourceTicks: UInt64 = 20
     /// Ticks between two checks of whether a node that is behind advances: one second.
     static let advanceCheckTicks: UInt64 = 10
     /// Checks without progress before `doctor` notes it; a page takes 8 s at 256 kbit/s.

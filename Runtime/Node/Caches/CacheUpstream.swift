@@ -51,6 +51,9 @@ final class CacheUpstream: PeerService {
     private var choice: HolderChoice
     /// The connections that share the lookups, the best first.
     private var preferred: [CacheLink] = []
+    /// The connections that artifacts are fetched from.
+    private var sources: [CacheLink] = []
+    private var sourceWaitTicks: UInt64 = 0
     /// Since when at most one upstream node has been connected.
     private(set) var aloneSinceNanos: UInt64?
     private var failures = DialFailures()
@@ -232,6 +235,7 @@ final class CacheUpstream: PeerService {
         }
         let count: Int = observe(links, now: now)
         prefer(among: links)
+        preferSources(allServe: count == links.count)
         let change = choice.replaced(states, now: now) ?? choice.improved(serving: count, now: now)
         guard let (old, other) = change else { return }
         if let old {
@@ -272,7 +276,7 @@ final class CacheUpstream: PeerService {
         return servingCount
     }
 
-    /// Directs lookups and the fetching of artifacts to the best connections.
+    /// Directs lookups to the best connections.
     private func prefer(among links: [CacheLink?]) {
         var connected: [PeerAddress: CacheLink] = [:]
         for (address, link) in zip(choice.dialed, links) { connected[address] = link }
@@ -282,7 +286,19 @@ final class CacheUpstream: PeerService {
         preferred = best
         step(.preferred(best))
         tellLoops(.cache(.preferred(best)))
-        node.deploys.prefer(best.compactMap { linked[PeerLinkID($0)]?.node })
+    }
+
+    /// Directs the fetching of artifacts to the same connections.
+    ///
+    /// A starting node briefly waits for all of them, because a voter may connect before a replica.
+    private func preferSources(allServe: Bool) {
+        guard sources != preferred else { return }
+        if sources.isEmpty, !allServe, sourceWaitTicks < Limits.firstSourceTicks {
+            sourceWaitTicks += 1
+            return
+        }
+        sources = preferred
+        node.deploys.prefer(sources.compactMap { linked[PeerLinkID($0)]?.node })
     }
 
     /// Tells the loops, then those who wait for a yes.

@@ -99,7 +99,7 @@ def test_a_starting_cache_node_takes_no_table_from_a_voter(home, stack):
     """On a fast line, the voter could send it all before the node has chosen its upstream node."""
     replica = start(stack, home, "r2", "near", [home.node.entry["peer"]], ())
     runs(replica, "known", home.digest)
-    far, near = line_to(stack, home.nodes, 0, 1_000), line_to(stack, [replica], 20, 1_000)
+    far, near = line_to(stack, home.nodes, 0, 1_000), line_to(stack, [replica], 100, 1_000)
     runs(start(stack, home, "early", "near", near.addresses + far.addresses), "known", home.digest)
     assert far.carried("down")[0] < 500_000 < near.carried("down")[0]
 
