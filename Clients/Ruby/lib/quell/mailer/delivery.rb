@@ -98,11 +98,18 @@ module Quell
         status.keys.select { |address| status[address] == :unsent }
       end
 
-      def question
+      def question(call)
         { stream: @plan.stream, topic: @plan.topic, attributes: @plan.attributes,
           message: @plan.header("message") || @mail.quell_unfinished,
           deadline: (@settings.fail_open_after if fail_open?),
-          **(fail_open? ? { fails_open: true } : {}) }
+          **(fail_open? && takes_fails_open?(call) ? { fails_open: true } : {}) }
+      end
+
+      # A client that was written for an earlier release lacks this keyword.
+      def takes_fails_open?(call)
+        @settings.client.method(call).parameters.any? do |kind, name|
+          name == :fails_open || %i[keyrest rest].include?(kind)
+        end
       end
 
       def prepare(addresses)
@@ -112,7 +119,8 @@ module Quell
         end
 
         refs = addresses.map { |one| @plan.ref_for(one) }
-        @settings.client.prepare(addresses, **question, tag: @plan.header("tag"), refs:).all
+        tag = @plan.header("tag")
+        @settings.client.prepare(addresses, **question(:prepare), tag:, refs:).all
       end
 
       def send_checked(addresses)
@@ -130,7 +138,8 @@ module Quell
       end
 
       def check_again(answer)
-        @settings.client.check([answer.address], **question, uncounted_tag: @plan.header("tag"))
+        @settings.client
+                 .check([answer.address], **question(:check), uncounted_tag: @plan.header("tag"))
                  .all.first
       end
 
