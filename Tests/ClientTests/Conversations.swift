@@ -103,12 +103,16 @@ final class Conversations: Sendable {
     private func read(from connection: Int32) -> String? {
         var text = ""
         var byte: UInt8 = 0
+        var missing: Int?
         while unsafe recv(connection, &byte, 1, 0) == 1 {
             text.unicodeScalars.append(Unicode.Scalar(byte))
-            guard let end = text.firstRange(of: "\r\n\r\n") else { continue }
-            let announced = text.firstRange(of: "Content-Length: ").map { text[$0.upperBound...] }
-            let count = announced.flatMap { Int($0.prefix { $0.isNumber }) } ?? 0
-            if text[end.upperBound...].utf8.count >= count { return text }
+            missing? -= 1
+            // Searching after every byte would take longer than a client waits on a busy machine.
+            if missing == nil, byte == 10, text.hasSuffix("\r\n\r\n") {
+                let length = text.firstRange(of: "Content-Length: ").map { text[$0.upperBound...] }
+                missing = length.flatMap { Int($0.prefix { $0.isNumber }) } ?? 0
+            }
+            if missing == 0 { return text }
         }
         return nil
     }
