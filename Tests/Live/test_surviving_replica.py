@@ -4,11 +4,14 @@ import json
 import re
 import shlex
 import shutil
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from api import Api
-from cluster import ROOT, Cluster, Node, address, eventually, quell, replaced
+from cluster import BINARY, DEADLINE, ROOT, Cluster, Node, address, eventually, quell, replaced
 from dark import admin
 from edge.states import responds
 
@@ -67,3 +70,25 @@ def test_restore_from_the_replica(fresh: Callable[..., Cluster], tmp_path: Path)
     done = quell(*line.split(), cwd=tmp_path)
     assert done.returncode == 0, done
     assert denied_count(voters[0], tmp_path / "data", tmp_path / "keys", people) == 40
+
+
+def test_a_restore_beside_the_units_data_warns(fresh: Callable[..., Cluster]) -> None:
+    """`systemctl start quell` would start the old node, which fails closed for good."""
+    cluster = fresh()
+    node = cluster.node
+    node.stop()
+    script = 'mount -t tmpfs none /var/lib && ln -s "$0" /var/lib/quell && exec "$@"'
+
+    def run(installed: Path, *command: str | Path) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            ["unshare", "--mount", "sh", "-c", script, installed, *command], cwd=cluster.dir,
+            capture_output=True, text=True, timeout=DEADLINE, check=False)
+    if run(node.data, "true").returncode != 0:
+        pytest.skip("a private /var/lib needs root and mount namespaces")
+    for name, source, installed in (("a", "/var/lib/quell/", node.data),
+                                    ("b", node.data, cluster.dir / "b")):
+        done = run(installed, BINARY, "restore", source, "--data", name, "--keys", f"keys-{name}",
+                   "--old-cluster-key", "keys/cluster.key")
+        assert done.returncode == 0, done
+        assert ("Restore on a machine that has data" in done.stderr) == (name == "a")
+    assert "## Restore on a machine that has data" in PLAYBOOK

@@ -131,12 +131,27 @@ struct RestoreVerb: ParsableCommand {
         try ofKeys.apply()
         try ofDirectory.apply()
         report(done, user: ofDirectory.ids?.user)
+        warnIfUnitOpensOldData()
         guard !done.isComplete else { return }
         note(
             "quell: the restore is incomplete: restore again with intact copies of the sources "
                 + "named above, or import their opt-outs from another source"
         )
         finish(.unknown)
+    }
+
+    /// After such a restore, `systemctl start quell` would start the old node again.
+    private func warnIfUnitOpensOldData() {
+        func resolved(_ path: String) -> String {
+            URL(fileURLWithPath: path).resolvingSymlinksInPath().path
+        }
+        let installed: String = InstalledNode.dataDirectory
+        guard sources.map(resolved).contains(resolved(installed)) else { return }
+        note(
+            "warning: the systemd unit still opens the old data in \(installed). To run the "
+                + "restored node with systemd, follow \"Restore on a machine that has data\" in "
+                + "Deploy/playbooks/restore.md"
+        )
     }
 
     private func report(_ done: Restored, user: uid_t?) {
