@@ -8,6 +8,7 @@
 progress_folder=$PWD/.build/release-check
 # Besides the first and the latest release, one other is built. Advance it with each release.
 rotating_release=0.2.0
+expected_failures=Tests/Released/expected-failures.tsv
 
 # use_release RELEASE: builds it if necessary, and sets `tree` to its checkout.
 use_release() {
@@ -34,7 +35,7 @@ released_suite() {
     local first=${#sums[@]} runner
     side_by_side black-box integration
     alone black-box integration
-    tally_options+=(--no-skips --expected-failures "${3:-Tests/Released/expected-failures.tsv}")
+    tally_options+=(--no-skips --expected-failures "${3:-$expected_failures}")
     for runner in "${sums[@]:first}"; do tally_options+=(--expected-in "${runner%%:*}"); done
 }
 
@@ -59,7 +60,7 @@ check_release() {
 
 slow_tests() {
     local suite_name=slow suite_filter='slow and not released'
-    part Scripts/quick.sh tests || stop 'the Swift worker does not build'
+    part Scripts/quick.sh worker || stop 'the Swift worker does not build'
     side_by_side black-box integration
     alone black-box integration
 }
@@ -108,6 +109,7 @@ inputs() {
     [0-9]*) unused+=(':!Docs') ;;
     pins) date +%F ;;
     esac
+    [[ $1 == old-tests ]] || unused+=(":!$expected_failures")
     git ls-files -z --cached --others --exclude-standard -- . "${unused[@]}" |
         xargs -0 sha256sum 2>&1
 }
@@ -130,7 +132,7 @@ check_part() {
     say "part $1"
     found=$(digest "$1") commit=$(Scripts/commit.sh)
     local -x PYTHONPATH=$PWD/Tests/Released PYTEST_PLUGINS=resumed QUELL_PASSED
-    QUELL_PASSED=$progress_folder/$1-$(digest "$1" ':!*/test_*.py')
+    QUELL_PASSED=$progress_folder/$1-$(digest "$1" ':!*/test_*.py' ":!$expected_failures")
     mkdir -p "$QUELL_PASSED"
     run_part "$1"
     tally >"$results/part" || result=FAILED

@@ -60,5 +60,7 @@ def test_resuming(check, tmp_path):
     write(tmp_path, {"Tests/Live/test_debian.py": TEST + "\n"})
     table, ran = check()
     assert (table["packages"], ran) == ("passed", ["debian", "container"])
+    write(tmp_path, {"Tests/Released/expected-failures.tsv": "# changed"})
+    assert check()[1] == []
     write(tmp_path, {"Sources/a.swift": "changed"})
     assert check()[1] == ["kubernetes", "debian", "container"]
