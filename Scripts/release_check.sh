@@ -100,9 +100,9 @@ run_part() {
     esac
 }
 
-# inputs PART [PATHSPEC]: a digest of the files that decide a part's result, without PATHSPEC.
+# inputs PART [PATHSPEC...]: checksums of the files that decide a part's result, without PATHSPEC.
 inputs() {
-    local unused=(':!Tests/*Tests' ':!Tests/Benchmarks' ':!CONTRIBUTING.md' "${@:2}")
+    local unused=(':!Tests/*Tests/*' ':!Tests/Benchmarks' ':!CONTRIBUTING.md' "${@:2}")
     case $1 in
     old-tests) unused+=(':!*.md' ':!Tests/Conformance' ':!Tests/Live' ':!Tests/Support') ;;
     seeds) unused+=(':!*.md' ':!Tests/Conformance') ;;
@@ -110,10 +110,13 @@ inputs() {
     pins) date +%F ;;
     esac
     [[ $1 == old-tests ]] || unused+=(":!$expected_failures")
-    git ls-files -z --cached --others --exclude-standard -- . "${unused[@]}" |
-        xargs -0 sha256sum 2>&1
+    checksums . "${unused[@]}"
+}
+checksums() {
+    git ls-files -z --cached --others --exclude-standard -- "$@" | xargs -0 sha256sum 2>&1
 }
 digest() { inputs "$@" | sha256sum | cut -c 1-16; }
+program_digest() { checksums Package.swift Sources Runtime Functions | sha256sum; }
 
 # stored PART: prints the part's result, seconds, commit and totals, unless its inputs have changed.
 stored() {
@@ -129,6 +132,7 @@ check_part() {
         report "part $1 has already passed"
         return 0
     fi
+    [[ $built == "$(program_digest)" ]] || stop 'the sources changed after the build; run it again'
     say "part $1"
     found=$(digest "$1") commit=$(Scripts/commit.sh)
     local -x PYTHONPATH=$PWD/Tests/Released PYTEST_PLUGINS=resumed QUELL_PASSED
@@ -157,18 +161,24 @@ show_parts() {
 
 # run_release_check [RELEASES]: runs the parts in $only, or all.
 run_release_check() {
-    local name latest releases
+    local name latest releases built
     mapfile -t releases < <(Scripts/released.sh --list)
     latest=${releases[-1]}
-    parts=(pins core slow long seeds packages kubernetes old-tests)
+    parts=(core slow long seeds packages kubernetes old-tests pins)
     for name in $only ${1-}; do
         [[ " ${parts[*]} ${releases[*]} " == *" $name "* ]] ||
             stop "no part \`$name\`; choose from: ${parts[*]} ${releases[*]}"
     done
+    # A further release stays in the table once it has run. `pins` is last: it holds for one day.
     for name in "${releases[@]}"; do
-        [[ " ${releases[0]} $rotating_release $latest $only ${1-} " != *" $name "* ]] ||
-            parts+=("$name")
+        if [[ " ${releases[0]} $rotating_release $latest $only ${1-} " == *" $name "* ||
+            -e $progress_folder/$name.result ]]; then
+            parts=("${parts[@]:0:${#parts[@]}-1}" "$name" pins)
+        fi
     done
+    # These would store a pass for another program, or for some of the tests.
+    unset QUELL_TEST_BINARY QUELL_TEST_WORKER QUELL_PLAIN_TOOLS QUELL_LIVE PYTEST_ADDOPTS
+    built=$(program_digest)
     QUELL_REQUIRE_JAVASCRIPT=yes release_build
     for name in ${only:-${parts[*]}}; do check_part "$name"; done
 }

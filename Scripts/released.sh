@@ -34,7 +34,11 @@ WRAPPER
     chmod +x .build/wrapper/swift
     wrapper=$PWD/.build/wrapper:
 fi
-[[ -x .build/release/quell ]] || PATH=${wrapper-}$PATH make build
+# The program exists before its build is complete.
+if [[ ! -e .build/complete ]]; then
+    PATH=${wrapper-}$PATH make build
+    touch .build/complete
+fi
 [[ ${2-} == quick && -d Clients ]] || exit 0
 make setup FOR=test-integration
 # The conformance tests include those of the linters.

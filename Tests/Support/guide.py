@@ -15,7 +15,7 @@ from node_package import install
 
 JARS = ":".join(f"/usr/share/java/jackson-{part}.jar" for part in (
     "core", "annotations", "databind"))
-# `Scripts/quick.sh tests` makes it; another package would build all of this one anew.
+# `Scripts/quick.sh worker` makes it; another package would build all of this one anew.
 WORKER = Path(os.environ.get("QUELL_TEST_WORKER", ROOT / ".build-quick" / "debug" / "worker"))
 TOOLS = {"python": sys.executable, "swift": str(WORKER), "js": "node", "java": "javac", "go": "go",
          "php": "php"}

@@ -9,7 +9,7 @@ import pytest
 from cluster import DEADLINE, ROOT
 from mailers import write
 
-# Each test logs its name. It fails or interrupts the check while a file of that name exists.
+# Each test logs its name. It fails, edits a source or interrupts the check if a file says so.
 TEST = """
 import os, pathlib, signal
 def test_it():
@@ -19,6 +19,8 @@ def test_it():
     if (folder / f"interrupt-{name}").exists():
         os.kill(int(os.environ["CHECK_PID"]), signal.SIGTERM)
         signal.pause()
+    if (folder / f"edit-{name}").exists():
+        pathlib.Path("Sources/a.swift").write_text("edited")
     assert not (folder / f"fail-{name}").exists()
 """
 
@@ -60,7 +62,19 @@ def test_resuming(check, tmp_path):
     write(tmp_path, {"Tests/Live/test_debian.py": TEST + "\n"})
     table, ran = check()
     assert (table["packages"], ran) == ("passed", ["debian", "container"])
-    write(tmp_path, {"Tests/Released/expected-failures.tsv": "# changed"})
+    write(tmp_path, {"Tests/Released/expected-failures.tsv": "#", "Tests/WireTests/a.swift": ""})
     assert check()[1] == []
     write(tmp_path, {"Sources/a.swift": "changed"})
     assert check()[1] == ["kubernetes", "debian", "container"]
+
+
+def test_no_part_tests_an_outdated_program(check, tmp_path):
+    (tmp_path / ".build" / "edit-test_kubernetes").touch()
+    assert check() == ({}, ["kubernetes"])
+
+
+def test_a_further_release_stays_in_the_table(check, tmp_path):
+    write(tmp_path, {".build/release-check/0.4.0.result": "outdated FAILED 1 -"})
+    table, _ = check()
+    assert table["0.4.0"] == "MISSING" and "0.5.0" not in table
+    assert list(table)[-1] == "pins"
