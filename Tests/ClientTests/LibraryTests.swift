@@ -7,8 +7,10 @@ import Testing
 private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":7,"node":"n1"}"#)
 
 @Suite struct LibraryTests {
-    private func quell(_ nodes: Conversations...) throws -> Quell {
-        try Quell(nodes: nodes.map { "http://127.0.0.1:\($0.port)" }, key: "qk_test")
+    private func quell(_ nodes: Conversations..., deadline: Duration = .seconds(5)) throws -> Quell
+    {
+        let urls: [String] = nodes.map { "http://127.0.0.1:\($0.port)" }
+        return try Quell(nodes: urls, key: "qk_test", deadline: deadline)
     }
 
     @Test("a program may leave its loop over changes: it goes on, and nobody asks any more")
@@ -48,7 +50,8 @@ private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":
         let count = 40
         let node = try Conversations([[Line]](repeating: [.last(allowed)], count: count))
         defer { node.end() }
-        let quell = try quell(node)
+        // One thread answers all of them, which takes seconds beside the other tests.
+        let quell = try quell(node, deadline: .seconds(60))
         let sent = await withTaskGroup(of: Bool.self) { group in
             for _ in 0..<count {
                 group.addTask { await quell.check(["a@b.c"], stream: "s").allSatisfy(\.maySend) }
