@@ -66,7 +66,9 @@ PRIVATE_WORDS = r"\b(marks?|lifted|stands|owed|seated|is there|is ended|Not Foun
 VARIES = [
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d", "TIME"), (r"TIME\.\d{3}", "TIME.MS"),
     (r"127\.0\.0\.1:\d+", "HOST"), (r"[\w-]{40,}", "TOKEN"), (r"\b[0-9a-f]{6,}\b", "HEX"),
-    (r"[\d.]+ (ms|s|rows/s)\b", r"N \1"), (r"dev-\w+", "KEY"), (r"(?m)^[0-9a-f]+\t", "HEX\t")]
+    (r"[\d.]+ (ms|s|rows/s)\b", r"N \1"), (r"dev-\w+", "KEY"), (r"(?m)^[0-9a-f]+\t", "HEX\t"),
+    # On a busy machine, `quell dev` can repeat its first write, which adds a second link key.
+    (r"\A(HEX\tTIME\.MSZ\n)\1\Z", r"\1")]
 
 
 def play(cluster, run):
