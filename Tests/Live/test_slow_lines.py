@@ -78,7 +78,8 @@ def test_the_voters_catch_up_with_a_site(tmp_path, figure):
     """The voters share most pages. A second site then shows how many bytes one copy takes."""
     with behind(tmp_path, THIN, THIN) as (sites, replica):
         people = [address() for _ in range(CLICKS_COUNT)]
-        with concurrent.futures.ThreadPoolExecutor(256) as pool:
+        # A node accepts 256 connections of one client, including those that are being closed.
+        with concurrent.futures.ThreadPoolExecutor(128) as pool:
             responses = pool.map(lambda link: one_click(replica, link["token"]),
                                  Api(replica).links(people))
             assert {response.status for response in responses} == {200}
