@@ -131,7 +131,7 @@ struct RestoreVerb: ParsableCommand {
         try ofKeys.apply()
         try ofDirectory.apply()
         report(done, user: ofDirectory.ids?.user)
-        warnIfUnitOpensOldData()
+        warnIfUnitStartsOldNode()
         guard !done.isComplete else { return }
         note(
             "quell: the restore is incomplete: restore again with intact copies of the sources "
@@ -141,7 +141,7 @@ struct RestoreVerb: ParsableCommand {
     }
 
     /// After such a restore, `systemctl start quell` would start the old node again.
-    private func warnIfUnitOpensOldData() {
+    private func warnIfUnitStartsOldNode() {
         func resolved(_ path: String) -> String {
             URL(fileURLWithPath: path).resolvingSymlinksInPath().path
         }
