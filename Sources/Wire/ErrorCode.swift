@@ -15,6 +15,7 @@ public enum ErrorCode: String, CaseIterable, Sendable {
     case staleVersion = "stale_version"
     case unknownVoter = "unknown_voter"
     case nodeNotConnected = "node_not_connected"
+    case voterBehind = "voter_behind"
     case cacheNode = "cache_node"
     case notJoined = "not_joined"
     case restrictedKey = "restricted_key"

@@ -178,7 +178,7 @@ extension AdminService {
             || recovery.isAnybodyWaiting(now: Clock.bootNanoseconds())
         let isCovered = latest?.covers(now().wallMillis) ?? false
         if recovery.isStuck || isAnybodyHeld && !isCovered {
-            if let why = unreadyToAccept { throw Refused(.conflict, why) }
+            if let refusal = unreadyToAccept { throw refusal }
             let era = try nextEra
             // Where no majority may vouch, the same voters begin again as they are.
             let voters = cluster.voters.again(among: presentVoters, in: era)
@@ -200,7 +200,7 @@ extension AdminService {
             throw Refused(.conflict, "No recovery is waiting to be accepted.")
         }
         if catalog.eras.closed != nil {
-            if let why = unreadyToAccept { throw Refused(.conflict, why) }
+            if let refusal = unreadyToAccept { throw refusal }
             return try set([(.accept(latest), final: false)], by: admin, exchange, reply)
         }
         // Said again, it answers once a majority has it.
@@ -213,7 +213,7 @@ extension AdminService {
     }
 
     /// Who would allow without having heard all that somebody here knows.
-    private var unreadyToAccept: String? {
+    private var unreadyToAccept: Refused? {
         let voters = cluster.voters
         let linked = cluster.linkedPeers
         var present = SlotMask()
@@ -223,16 +223,21 @@ extension AdminService {
             guard isHere ? cluster.isSeated || recovery.isStuck : isLinked else { continue }
             let lack: UInt64 = recovery.lackingWritesCount(of: slot.node)
             guard lack == 0 else {
-                return
+                return Refused(
+                    .conflict,
                     "\(slot.name) still lacks \(lack) writes that other nodes have; try again in a "
-                    + "moment."
+                        + "moment.",
+                    code: .voterBehind
+                )
             }
             present.insert(at)
         }
-        return voters.isMajority(present)
-            ? nil
-            : "A majority of the voters must be connected and have caught up; see `quell voters "
+        if voters.isMajority(present) { return nil }
+        return Refused(
+            .conflict,
+            "A majority of the voters must be connected and have caught up; see `quell voters "
                 + "list`."
+        )
     }
 }
 

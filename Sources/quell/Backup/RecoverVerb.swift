@@ -7,6 +7,7 @@ import Foundation
 import Node
 import NodeCatalog
 import Token
+import Wire
 
 struct Recover: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -67,6 +68,7 @@ struct Recover: ParsableCommand {
     }
 
     struct Accept: ParsableCommand {
+        private static let catchUpWait: Duration = .seconds(30)
         private static let leaseWait: Duration = .seconds(5)
 
         static let configuration = CommandConfiguration(
@@ -80,16 +82,30 @@ struct Recover: ParsableCommand {
                 If every node has damaged records, this command accepts that the corrupt records \
                 are lost.
 
+                The command waits for up to 30 seconds while a connected voter lacks writes.
+
                 EXAMPLE
                   quell recover accept
                 """
         )
         @OptionGroup var options: RegisterOptions
 
+        /// Repeats the request while a voter catches up, as one does right after an import.
+        private func acceptWhenCaughtUp(_ client: QuellClient) throws(ClientError) -> Changed {
+            for round in Polling(pausingFor: Accept.catchUpWait, every: .milliseconds(100)) {
+                if round.isLate { break }
+                do throws(ClientError) { return try client.acceptRestore() } catch {
+                    guard client.code(of: error) == .voterBehind else { throw error }
+                }
+                if Terminal.isInteractive { Terminal.noteOnce("waiting for a voter to catch up") }
+            }
+            return try client.acceptRestore()
+        }
+
         func run() throws {
             let state = try options.call { client throws(ClientError) in try client.recovery() }
             let done = try options.call { client throws(ClientError) in
-                let done = try client.acceptRestore()
+                let done = try acceptWhenCaughtUp(client)
                 // Checks return `unknown` until the node has a lease, which takes a moment.
                 for _ in Polling(for: Accept.leaseWait, every: .milliseconds(50)) {
                     guard (try? client.status())?.isLeaseValid == false else { break }

@@ -2,9 +2,11 @@
 
 import json
 import shutil
+import signal
+from concurrent.futures import ThreadPoolExecutor
 
 from api import Api, one_click
-from cluster import address, eventually, quell
+from cluster import address, eventually, outlast, quell
 from dark import admin, alive, decisions, why_unready
 
 SHORT = {"QUELL_STALENESS_BOUND": "5s", "QUELL_DARK_AFTER": "5s"}
@@ -111,3 +113,20 @@ def test_cold_copies_go_on(fresh, tmp_path):
     idle = recover(first, "accept")
     before = first.status()["restored"]
     assert idle.returncode == 0 and before is None, "said again, it answers"
+
+
+def test_accepting_waits_for_a_voter_that_is_behind(fresh):
+    """n3 is frozen for a second, so it is still connected but lacks the last opt-out."""
+    first, _, third = fresh(nodes=3).nodes
+    assert recover(first, "hold").returncode == 0
+    third.pause()
+    with ThreadPoolExecutor() as pool:
+        try:
+            reader = clicked(first)
+            accepting = pool.submit(recover, first, "accept")
+            outlast(1)
+        finally:
+            third.signal(signal.SIGCONT)
+    assert accepting.result().returncode == 0, accepting.result()
+    eventually(lambda: decisions(third, [address()]) == {"allow"}, "a lease at n3")
+    assert decisions(third, [reader]) == {"deny"}
