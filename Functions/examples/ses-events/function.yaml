@@ -14,7 +14,7 @@ limits: {staged_effects: 1000, request_bytes: 270336, response_bytes: 131072, me
 smoke:
   - request: fixtures/bounce.http
     expect: fixtures/bounce.txt
-  - request: fixtures/complaint.http
+  - request: fixtures/complaint.http   # arrives days late, so `--compare` notices a lost time
     expect: fixtures/complaint.txt
   - request: fixtures/unsubscribe.http
     expect: fixtures/unsubscribe.txt
