@@ -254,6 +254,23 @@ import Wire
         #expect(node.catalog.eras.closed == nil)
     }
 
+    @Test("a caller waits only for writes that the queried node has", arguments: [true, false])
+    func voterBehind(hasAll: Bool) {
+        #expect(node.send(.post, "/v1/recovery", #"{"action":"hold"}"#)?.status == 200)
+        let other = VoterSlot(
+            name: "n2",
+            node: NodeID(raw: 2),
+            lowestEpoch: Epoch(raw: 1),
+            zone: "z2"
+        )
+        node.voters = VoterSet(generation: 2, slots: [other] + node.voters.slots)
+        node.connectReplica(format: node.config.release.format)
+        node.lackingWrites = [other.node: 2, node.origin.node: hasAll ? 0 : 1]
+        let refused: Response? = node.send(.post, "/v1/recovery", #"{"action":"accept"}"#)
+        #expect(refused?.status == 409)
+        #expect(refused?["code"]?.string == (hasAll ? "voter_behind" : nil))
+    }
+
     @Test("a misspelled field starts neither a repair nor a backup")
     func repairAndBackup() {
         #expect(node.send(.post, "/v1/repair", #"{"dryrun":true}"#)?.status == 400)

@@ -43,7 +43,7 @@ struct Response {
 final class FakeNode {
     let adminKey: AdminKey = .random()
     let origin: Origin = Origin(node: NodeID(raw: 1), epoch: Epoch(raw: 1))
-    let voters: VoterSet
+    var voters: VoterSet
     let config: Config
     private let keyFile: ClusterKeyFile
     private(set) var signatories: Signatories = Signatories()
@@ -57,6 +57,7 @@ final class FakeNode {
     private var runningNanos: UInt64 = 1
     var wallMillis: UInt64 = 1_800_000_000_000
     var heldWrites: HeldSet = HeldSet()
+    var lackingWrites: [NodeID: UInt64] = [:]
     var stateBytes: Int = 0
     var isCloned: Bool = false
     var unready: Unready?
@@ -302,7 +303,7 @@ extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
     var joining: Joining { Joining(isJoining: false) }
     var offlinePeriod: (fromMillis: UInt64, untilMillis: UInt64)? { nil }
 
-    func lackingWritesCount(of node: NodeID) -> UInt64 { 0 }
+    func lackingWritesCount(of node: NodeID) -> UInt64 { lackingWrites[node] ?? 0 }
     func missingNanos(of voter: NodeID, now: UInt64) -> UInt64 { 0 }
     func isAnybodyWaiting(now: UInt64) -> Bool { false }
     var unreadyAsVoter: Unready? { nil }

@@ -223,11 +223,14 @@ extension AdminService {
             guard isHere ? cluster.isSeated || recovery.isStuck : isLinked else { continue }
             let lack: UInt64 = recovery.lackingWritesCount(of: slot.node)
             guard lack == 0 else {
+                // A caller that waits for writes which this node lacks would also stop waiting if
+                // their only holder disconnected.
+                let hasAll: Bool = recovery.lackingWritesCount(of: cluster.origin.node) == 0
                 return Refused(
                     .conflict,
                     "\(slot.name) still lacks \(lack) writes that other nodes have; try again in a "
                         + "moment.",
-                    code: .voterBehind
+                    code: hasAll ? .voterBehind : nil
                 )
             }
             present.insert(at)

@@ -82,7 +82,8 @@ struct Recover: ParsableCommand {
                 If every node has damaged records, this command accepts that the corrupt records \
                 are lost.
 
-                The command waits for up to 30 seconds while a connected voter lacks writes.
+                The command waits for up to 30 seconds while a connected voter lacks writes that \
+                the queried node has.
 
                 EXAMPLE
                   quell recover accept
@@ -90,9 +91,9 @@ struct Recover: ParsableCommand {
         )
         @OptionGroup var options: RegisterOptions
 
-        /// Repeats the request while a voter catches up, as one does right after an import.
+        /// Repeats the request while another voter is behind, which is usual right after an import.
         private func acceptWhenCaughtUp(_ client: QuellClient) throws(ClientError) -> Changed {
-            for round in Polling(pausingFor: Accept.catchUpWait, every: .milliseconds(100)) {
+            for round in Polling(for: Accept.catchUpWait, every: .milliseconds(100)) {
                 if round.isLate { break }
                 do throws(ClientError) { return try client.acceptRestore() } catch {
                     guard client.code(of: error) == .voterBehind else { throw error }

@@ -119,10 +119,11 @@ def test_accepting_waits_for_a_voter_that_is_behind(fresh):
     """n3 is frozen for a second, so it is still connected but lacks the last opt-out."""
     first, _, third = fresh(nodes=3).nodes
     assert recover(first, "hold").returncode == 0
+    eventually(lambda: decisions(third, [address()]) == {"unknown"}, "the hold at n3")
     third.pause()
     with ThreadPoolExecutor() as pool:
         try:
-            reader = clicked(first)
+            Api(first).suppress(reader := address())
             accepting = pool.submit(recover, first, "accept")
             outlast(1)
         finally:
