@@ -40,7 +40,8 @@ def check(tmp_path):
     def run():
         (tmp_path / ".build/ran").write_text("")
         done = subprocess.run(
-            ["bash", "-c", 'CHECK_PID=$$ exec Scripts/test.sh release-check "kubernetes packages"'],
+            ["bash", "-c", 'trap "" INT; '  # As in a script's background job.
+             'CHECK_PID=$$ exec Scripts/test.sh release-check "kubernetes packages"'],
             cwd=tmp_path, env={"PATH": os.environ["PATH"], "TMPDIR": str(tmp_path / ".build")},
             capture_output=True, text=True, timeout=DEADLINE, check=False, start_new_session=True)
         assert done.returncode != 0, "the other parts are missing"
