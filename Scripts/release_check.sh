@@ -7,7 +7,7 @@
 
 progress_folder=$PWD/.build/release-check
 # Besides the first and the latest release, one other is built. Advance it with each release.
-rotating_release=0.2.0
+rotating_release=0.3.0
 expected_failures=Tests/Released/expected-failures.tsv
 
 # use_release RELEASE: builds it if necessary, and sets `tree` to its checkout.

@@ -11,7 +11,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 declare -A commits=([0.1.0]=7c32178 [0.2.0]=e8ccb23 [0.3.0]=219feb6 [0.4.0]=3de15da
-    [0.5.0]=538252a [0.6.0]=656a973 [0.7.0]=1e75f19)
+    [0.5.0]=538252a [0.6.0]=656a973 [0.7.0]=1e75f19 [0.8.0]=4fac0d12)
 releases=$(printf '%s\n' "${!commits[@]}" | sort --version-sort)
 if [[ ${1-} == --list ]]; then exec echo "$releases"; fi
 release=${1:-$(tail -1 <<<"$releases")}

@@ -12,7 +12,7 @@ internal import Storage
 /// What this build is and what it understands.
 public enum Version {
     /// SemVer of the project.
-    public static let number = "0.8.0"
+    public static let number = "0.9.0"
     /// Format of both environments on disk; 1 to N are read.
     public static let disk = Int(Format.newest)
     /// Frames between nodes; 2 to N are spoken.

@@ -13,7 +13,7 @@ extension Message {
     static let version: UInt8 = 1
     /// The newest version of the protocol. Who speaks to a peer of an older one says less
     /// (`firstVersion`).
-    public static let newest: UInt16 = 8
+    public static let newest: UInt16 = 9
 
     /// Appends the whole message.
     ///

@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 HELLO, FRAMES, PACKETS = 0, 1, 2
 FRAME, READY, PING, PONG, FAREWELL = 0, 1, 2, 3, 4
-VERSIONS = (3, 8)
+VERSIONS = (3, 9)
 
 
 class Ended(Exception):

@@ -109,7 +109,7 @@ enum MetaName: String {
 public enum Format {
     /// The newest one, N. Both files say which one they are written in, and what was found is
     /// written until `raise`, so that the version before can be started again.
-    public static let newest: UInt64 = 8
+    public static let newest: UInt64 = 9
     /// The format of release 0.1.0, whose clusters every later release can join.
     public static let firstReleased: UInt64 = 2
     /// Since this one a log keeps merged states without the dots that their marks name.

@@ -27,9 +27,9 @@ CONSENTS = {
                 ("2027-01-03T06:36:42.980Z", "settings page")],
 }
 # The records of tenants that the sample's export does not cover, as that release counted them.
-OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3, "1e75f19": 4}
-# 2027-01-04: every sample has been written, and none of their pauses has ended.
-SAMPLE_DAY = 1_799_020_800
+OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3, "1e75f19": 4, "4fac0d12": 4}
+# 2027-01-05: every sample has been written, and none of their pauses has ended.
+SAMPLE_DAY = 1_799_107_200
 
 
 @pytest.fixture

@@ -58,7 +58,7 @@ def test_resuming(check, tmp_path):
     order = order.rename(order.with_name("fail-test_container"))
     table, ran = check()
     assert (table["kubernetes"], table["packages"], ran) == ("passed", "FAILED", ["container"])
-    assert {table[name] for name in ("core", "old-tests", "0.1.0", "0.7.0")} == {"MISSING"}
+    assert {table[name] for name in ("core", "old-tests", "0.1.0", "0.8.0")} == {"MISSING"}
     order.unlink()
     write(tmp_path, {"Tests/Live/test_debian.py": TEST + "\n"})
     table, ran = check()
