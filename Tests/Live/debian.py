@@ -111,12 +111,13 @@ class Debians:
         return self.machines[name]
 
     def follow(self, section, number=None):
-        """Types what a section of Docs/operating/deploy.md prints, all of it or one block.
+        """Types what a section of deploy.md or change-nodes.md prints, all of it or one block.
 
         `n2$ ` names the machine, `$ ` is the first one.
         """
         said = []
-        page = (ROOT / "Docs" / "operating" / "deploy.md").read_text()
+        page = "".join((ROOT / "Docs" / "operating" / name).read_text()
+                       for name in ("deploy.md", "change-nodes.md"))
         part = page.split(f"\n## {section}\n")[1].split("\n## ")[0]
         blocks = re.findall(r"```console\n(.*?)```", part, re.S)
         assert blocks, section

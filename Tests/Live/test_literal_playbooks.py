@@ -18,7 +18,7 @@ from machines import ADA, Site
 RESTORE = (ROOT / "Deploy/playbooks/restore.md").read_text().replace("\\\n", "")
 STEPS = [re.findall(r"^ {8}(?:sudo )?((?:quell|systemctl) .*)", step, re.M)
          for step in re.split(r"^\d\. ", RESTORE, flags=re.M)[1:]]
-DISK = (ROOT / "Docs/operating/deploy.md").read_text().split("## Replace a failed disk")[1]
+DISK = (ROOT / "Docs/operating/change-nodes.md").read_text().split("## Replace a failed disk")[1]
 REPLACE = re.findall(r"^n(\d)\$ sudo (.*)", DISK.split("\n## ")[0], re.M)
 
 

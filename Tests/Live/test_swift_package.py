@@ -1,4 +1,4 @@
-"""A Swift program that takes this repository as a package by URL (Docs/sending/clients.md)."""
+"""A Swift program that takes this repository as a package by URL (Docs/sending/swift.md)."""
 
 import re
 import subprocess
@@ -12,7 +12,7 @@ def test_a_program_of_its_own(cluster, node, api, tmp_path, full, figure):
     """Built against the commit that is checked out, and run."""
     if not full:
         pytest.skip("builds the client again, for some minutes; in the full form: QUELL_LIVE=full")
-    page = (ROOT / "Docs" / "sending" / "clients.md").read_text()
+    page = (ROOT / "Docs" / "sending" / "swift.md").read_text()
     parts = re.findall(r"(?ms)^```swift\n(.*?)^```", page)[0]
     program = (ROOT / "Clients" / "Swift" / "main.swift").read_text()
     repository = tmp_path / "quell"

@@ -41,8 +41,9 @@ def selected(request):
 
 
 def programs(language):
-    """The page's programs in this language."""
-    page = (ROOT / "Docs" / "sending" / "clients.md").read_text()
+    """The manual's programs in this language."""
+    name = {"js": "reference/resp.md", "swift": "sending/swift.md"}[language]
+    page = (ROOT / "Docs" / name).read_text()
     return re.findall(rf"^```{language}\n(.*?)^```", page, re.M | re.S)
 
 

@@ -83,13 +83,19 @@ def test_is_openapi(described, listener, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def reference():
+    """The text of the two pages that describe the routes."""
+    return "".join(
+        (ROOT / "Docs" / "reference" / name).read_text() for name in ("http.md", "admin-api.md"))
+
+
 @pytest.mark.parametrize("listener", LISTENERS)
 def test_reference_has_every_route(described, listener):
-    """Docs/reference/http.md names each path that the node serves."""
-    page = (ROOT / "Docs" / "reference" / "http.md").read_text()
+    """The reference names each path that the node serves."""
+    page = reference()
     for path in description(described, listener)["paths"]:
         name = re.sub(r"\{(\w+)\}", lambda part: part[1].upper(), path).replace("/PATH", "/...")
-        assert name in page, f"Docs/reference/http.md does not name {name}"
+        assert name in page, f"neither http.md nor admin-api.md names {name}"
 
 
 def members(schema):
@@ -105,7 +111,7 @@ def members(schema):
 @pytest.mark.parametrize("listener", LISTENERS)
 def test_reference_has_every_field(described, listener):
     """The page names each member and each parameter that the description has."""
-    page = (ROOT / "Docs" / "reference" / "http.md").read_text()
+    page = reference()
     said = set(re.findall(r"[\w-]+", " ".join(re.findall(r"(?s)```.*?```|`[^`]+`", page))))
     missing = set()
     for path, item in resolved_paths(described, listener).items():
@@ -113,7 +119,7 @@ def test_reference_has_every_field(described, listener):
             if method != "parameters":
                 names = {one["name"] for one in operation.get("parameters", [])}
                 missing |= {(path, name) for name in {*names, *members(operation)} - said}
-    assert not missing, "not in Docs/reference/http.md"
+    assert not missing, "neither in http.md nor in admin-api.md"
 
 
 @pytest.mark.parametrize("listener", LISTENERS)
