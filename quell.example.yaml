@@ -1,8 +1,9 @@
 # Every configuration key of `quell serve --config FILE`. See Docs/reference/configuration.md.
 #
 # Each key is also an environment variable (base_port is QUELL_BASE_PORT). Most keys are also flags
-# (--base-port); the individual ports, the backup keys and witness are not. A flag overrides a
-# variable, and a variable overrides this file. An unknown key is an error.
+# (--base-port); the individual ports, the backup and witness keys, cache_disk and
+# damaged_data_action are not. A flag overrides a variable, and a variable overrides this file. An
+# unknown key is an error.
 #
 # The values below are the defaults. A key that is commented out has no default, or has a default
 # that depends on other keys; its value is an example.
