@@ -4,7 +4,7 @@
 #     Scripts/setup.sh [--list] [TARGET]
 #
 # Targets: build (the default), package, check, test, test-integration, test-remaining (or
-# test-all), release-check, live, spark and bench.
+# test-all), release-check, live, spark, bench and manual.
 #
 # On Debian 12 and 13 the script prints the missing packages of Scripts/packages.txt and installs
 # them with apt. Without root it prints the command to run and stops. On other systems it installs
@@ -29,10 +29,12 @@ test-remaining | test-all) groups=(build package lint blackbox live integration 
 live) groups=(build package lint blackbox live integration senders spark exporters podman) ;;
 spark) groups=(build blackbox senders spark) ;;
 bench) groups=(build bench senders) ;;
+manual) groups=(manual) ;;
 *) fail "unknown target \`$target\`; the first lines of $0 list the targets" ;;
 esac
-groups+=(javascript)
 is_wanted() { [[ " ${groups[*]} " == *" $1 "* ]]; }
+if is_wanted build; then groups+=(javascript); fi
+if is_wanted integration; then groups+=(manual); fi
 
 # Packages from PyPI, pinned by hash: the group, the file of pins, the folder below .build, and any
 # options for pip.
@@ -62,14 +64,19 @@ if [[ -n $only_list ]]; then
     exit 0
 fi
 
-tested=$(<.swift-version)
-command -v swift >/dev/null ||
-    fail "no \`swift\` on PATH; install Swift $tested from https://www.swift.org/install/linux/"
-found=$(swift --version 2>/dev/null | sed -nE 's/.*Swift version ([0-9]+\.[0-9]+).*/\1/p') || true
-if [[ $found != "$tested" ]]; then
-    echo "setup: warning: Quell is tested with Swift $tested, and this is ${found:-unknown};" \
-        "if the build fails, install Swift $tested" >&2
-fi
+check_swift() {
+    local tested found
+    tested=$(<.swift-version)
+    command -v swift >/dev/null ||
+        fail "no \`swift\` on PATH; install Swift $tested from https://www.swift.org/install/linux/"
+    found=$(swift --version 2>/dev/null | sed -nE 's/.*Swift version ([0-9]+\.[0-9]+).*/\1/p') ||
+        true
+    if [[ $found != "$tested" ]]; then
+        echo "setup: warning: Quell is tested with Swift $tested, and this is ${found:-unknown};" \
+            "if the build fails, install Swift $tested" >&2
+    fi
+}
+if is_wanted build; then check_swift; fi
 
 did_install=
 

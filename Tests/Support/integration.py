@@ -13,7 +13,7 @@ PROGRAMS = {
     "amtool", "chromedriver", "debootstrap", "docker", "go", "haproxy", "java", "javac", "kcat",
     "nats-server", "nginx", "node", "opendkim", "php", "postfix", "prometheus", "promtool",
     "redis-server", "rustc", "swaks", "systemd-analyze",
-    "certbot", "composer", "gem", "helm", "pebble", "rclone", "ruby", "weed"}
+    "certbot", "composer", "gem", "helm", "mkdocs", "pebble", "rclone", "ruby", "weed"}
 MODULES = {"botocore", "dkim", "selenium"}
 
 is_allowed = False

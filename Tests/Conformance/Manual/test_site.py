@@ -1,0 +1,127 @@
+"""The site of `make manual` has no broken link, and its search finds the right pages.
+
+questions.tsv has a new user's questions, each with the pages that answer it (model-labelled).
+"""
+
+import functools
+import http.server
+import shutil
+import subprocess
+import threading
+from html.parser import HTMLParser
+from pathlib import Path
+from urllib.parse import unquote, urljoin, urlsplit
+
+import pytest
+
+from cluster import DEADLINE, ROOT, eventually
+
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(not shutil.which("mkdocs"), reason="`mkdocs` is not on this machine")]
+
+
+def build(root, site):
+    return subprocess.run(
+        ["mkdocs", "build", "--strict", "-f", root / "Scripts/manual/mkdocs.yml", "-d", site],
+        capture_output=True, text=True, timeout=DEADLINE, check=False)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("site")
+    done = build(ROOT, folder)
+    assert done.returncode == 0, done.stderr
+    return folder
+
+
+class Html(HTMLParser):
+    """The IDs and URLs in a page."""
+
+    def __init__(self, text):
+        super().__init__()
+        self.ids, self.links, self.loaded = {""}, set(), set()
+        self.feed(text)
+
+    def handle_starttag(self, tag, attrs):
+        for name, value in attrs:
+            if name == "id":
+                self.ids.add(value)
+            elif name in ("href", "src"):
+                (self.links if tag == "a" else self.loaded).add(value)
+
+
+def test_every_link_of_the_site_leads_somewhere(site):
+    pages = {f"/{page.relative_to(site)}": Html(page.read_text()) for page in site.rglob("*.html")}
+    assert len(pages) > 150
+    files = {f"/{file.relative_to(site)}" for file in site.rglob("*") if file.is_file()}
+    broken = []
+    for path, page in pages.items():
+        for link in page.links | page.loaded:
+            url = urlsplit(urljoin(path, link))
+            target = unquote(url.path) + ("index.html" if url.path.endswith("/") else "")
+            if url.scheme or url.netloc:
+                assert not (url.netloc and link in page.loaded), f"{path} loads {link}"
+            elif target not in files or url.fragment and url.fragment not in pages[target].ids:
+                broken.append(f"{path}: {link}")
+    assert broken == []
+
+
+def test_the_navigation_has_every_page(site):
+    """A new page needs its line in Docs/README.md."""
+    listed = Html((site / "search.html").read_text()).links
+    pages = {f"./{page.relative_to(ROOT).with_suffix('.html')}" for page in ROOT.glob("Docs/*/*.md")
+             if page.parent.name != "decisions"}
+    assert pages - listed == set()
+
+
+def test_a_broken_link_fails_the_build(tmp_path):
+    shutil.copytree(ROOT / "Scripts/manual", tmp_path / "Scripts/manual")
+    (tmp_path / "Docs").mkdir()
+    (tmp_path / "README.md").write_text("# Quell\n")
+    (tmp_path / "Docs/README.md").write_text("# Manual\n\n[a](lost.md) [b](../README.md#lost)\n")
+    done = build(tmp_path, tmp_path / "site")
+    assert done.returncode != 0
+    assert "Docs/lost.md leads to no file" in done.stderr and "no heading #lost" in done.stderr
+
+
+@pytest.fixture(scope="module")
+def search(site, tmp_path_factory):
+    """Types a query into the home page's search box, and returns the pages of the results."""
+    from browser import Browser
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=site)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        browser = Browser(tmp_path_factory.mktemp("chromium"))
+        home = f"http://127.0.0.1:{server.server_port}/"
+
+        def results(query):
+            browser.driver.get(home)
+            browser.driver.find_element("name", "q").send_keys(query + "\n")
+            urls = eventually(lambda: browser.driver.execute_script(
+                "return [...document.querySelectorAll('#results a')]"
+                ".map(link => link.pathname)"), f"results for {query}")
+            return [url[1:].replace(".html", ".md") for url in urls]
+        try:
+            browser.resize(1280)
+            yield results
+        finally:
+            browser.driver.quit()
+            server.shutdown()
+
+
+@pytest.mark.slow
+def test_search_answers_eight_of_ten_questions(search):
+    lines = Path(__file__).with_name("questions.tsv").read_text().splitlines()
+    missed = {}
+    for question, pages in (line.split("\t") for line in lines):
+        first = search(question)[:3]
+        print(question, first)
+        if not set(first) & set(pages.split()):
+            missed[question] = first
+    assert len(lines) == 10 and len(missed) <= 2, missed
+
+
+@pytest.mark.slow
+def test_search_takes_punctuation_as_text(search):
+    assert "Docs/reference/import.md" in search("import: --ignore-column")[:3]
