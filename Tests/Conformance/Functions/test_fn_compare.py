@@ -301,13 +301,22 @@ def test_a_node_of_0_7_0_is_named_and_stays_connected(fresh, tmp_path):
                      "--cluster", alone.file)
         assert done.returncode != 0 and get(alone.node, "/f/webhook/").status == 404, done
         return
-    with voters(tmp_path) as cluster:
+    with contextlib.ExitStack() as stack:
+        cluster = voters(tmp_path)
+        stack.callback(cluster.stop)
+        cluster.start(release=8)
         old = [edge_node(cluster, *pair, run=False) for pair in (("r7", "all"), ("c7", "cache"))]
         for node in old:
             node.command = [str(RELEASED), *node.command[1:]]
             node.run()
         site = Site(cluster, old)
         good, new = site.activate(hook(tmp_path)), hook(tmp_path, "if (e.email) " + STORE)
+        if quell("--version", program=RELEASED).stdout.split()[1] != "0.7.0":
+            with site.comparing(new, time="1h"):  # Later releases take part.
+                eventually(lambda: {"c7", "r7"} <= {
+                    one["name"] for one in site.row()["comparison"]["nodes"]
+                    if one["state"] != "silent"}, "both shadows report")
+            return
         nodes = cluster.nodes + old
         logged = [node.log.stat().st_size for node in nodes]
         with site.comparing(new, time="1h") as job:

@@ -25,6 +25,8 @@ CONSENTS = {
                 ("2027-01-02T10:05:06.329Z", "settings page")],
     "1e75f19": [("2027-01-03T06:34:36.381Z", "double-opt-in"),
                 ("2027-01-03T06:36:42.980Z", "settings page")],
+    "4fac0d12": [("2027-01-04T13:16:21.104Z", "double-opt-in"),
+                 ("2027-01-04T13:16:45.409Z", "settings page")],
 }
 # The records of tenants that the sample's export does not cover, as that release counted them.
 OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3, "1e75f19": 4, "4fac0d12": 4}
