@@ -9,6 +9,7 @@ interface Nodes
 {
     /**
      * Returns what $read makes of a response. If it throws Unavailable, the next node is tried.
+     * Only the calls for preferences also pass `method`, so a double may lack that parameter.
      *
      * @param array<string, mixed> $body
      * @param \Closure(array<mixed>): mixed $read
@@ -20,7 +21,6 @@ interface Nodes
         float $seconds,
         \Closure $read,
         string $id = '',
-        string $method = 'POST',
     ): mixed;
 
     /** True for a few seconds after a request has timed out. */

@@ -32,6 +32,7 @@ from .errors import QuellError
 from .feed import Change, Event, Feed
 from .nodes import IDLE_CONNECTIONS, Failure, Node, Nodes, Request, is_client_error
 from .outages import FailOpen, logger
+from .overrides import newer_keywords
 from .pool import Gate, Joiner
 from .prepared import Prepared, PreparedAnswers, read_prepared
 from .race import Race, first_usable
@@ -451,8 +452,8 @@ class AsyncClient:
         first; with `"$"`, only future changes. Raises `QuellError` for a wrong key or stream.
         `all_tenants` reads every tenant's changes, and needs an API key of scope `feed`.
         """
-        events = self.events(
-            after=after, stream=stream, addresses=addresses, all_tenants=all_tenants)
+        newer = newer_keywords(self.events, addresses=addresses, all_tenants=all_tenants)
+        events = self.events(after=after, stream=stream, **newer)
         try:
             async for event in events:
                 if isinstance(event, Change):

@@ -29,6 +29,7 @@ from .cache import Cache
 from .client import AsyncClient, Question, nodes_and_key, several, tls_of_environment
 from .compact import Codes
 from .feed import Change, Event
+from .overrides import newer_keywords
 from .prepared import Prepared, PreparedAnswers
 from .results import Consent, Document, Imported, Link, Preferences, Recipients, Suppression
 from .uploads import Source, materialized
@@ -383,8 +384,8 @@ class Client:
         Raises `QuellError` where the key or a name is wrong. `all_tenants` reads every tenant's
         changes, and needs an API key of scope `feed`.
         """
-        for event in self.events(
-                after=after, stream=stream, addresses=addresses, all_tenants=all_tenants):
+        newer = newer_keywords(self.events, addresses=addresses, all_tenants=all_tenants)
+        for event in self.events(after=after, stream=stream, **newer):
             if isinstance(event, Change):
                 yield event
 

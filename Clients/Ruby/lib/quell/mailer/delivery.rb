@@ -102,14 +102,7 @@ module Quell
         { stream: @plan.stream, topic: @plan.topic, attributes: @plan.attributes,
           message: @plan.header("message") || @mail.quell_unfinished,
           deadline: (@settings.fail_open_after if fail_open?),
-          **(fail_open? && takes_fails_open?(call) ? { fails_open: true } : {}) }
-      end
-
-      # A client that was written for an earlier release lacks this keyword.
-      def takes_fails_open?(call)
-        @settings.client.method(call).parameters.any? do |kind, name|
-          name == :fails_open || %i[keyrest rest].include?(kind)
-        end
+          **Overrides.fails_open(fail_open?, @settings.client, call) }
       end
 
       def prepare(addresses)
