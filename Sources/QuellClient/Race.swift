@@ -138,6 +138,8 @@ final class Race<Value: Sendable>: Sendable {
         Thread { [self] in
             var limits = ClientLimits()
             limits.answerMillis = max(Int(left.seconds * 1_000), 1)
+            // A slow handshake keeps the whole deadline, as the next node does not wait for it.
+            limits.connectMillis = limits.answerMillis
             limits.answerBytes *= 2  // 10,000 prepared messages have up to 2.5 kB each
             let end: Result<Value, ClientError>
             do throws(ClientError) {

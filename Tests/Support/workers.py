@@ -130,10 +130,10 @@ pcntl_async_signals(true);
 }
 
 
-def asking(language, code, cluster, url, **people):
+def asking(language, code, cluster, url, prefix=(), **people):
     """Starts a program that ends with `code`."""
     command, start = ASKING[language]
     variables = environment(cluster, ROOT / "Clients" / "Python", nodes=url) | people
     if language == "node":
         variables["NODE_PATH"] = str(installed())
-    return Application([*command, start + code], **variables)
+    return Application([*prefix, *command, start + code], **variables)

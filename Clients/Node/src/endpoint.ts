@@ -6,6 +6,7 @@ import * as https from "node:https";
 import { createSecureContext } from "node:tls";
 
 import { isRecord } from "./arguments";
+import { DIAL_MILLIS, Dialer } from "./dialing";
 import { Failure } from "./errors";
 import { closeIdle, Pool } from "./pool";
 
@@ -68,6 +69,7 @@ export class Endpoint {
   readonly #protocol: typeof https;
   readonly #tls: object;
   readonly #running = new Set<Attempt>();
+  readonly #used = new WeakSet<http.Socket>();
   #restsUntil = 0;
 
   constructor(address: string, key: string, tls?: TlsOptions) {
@@ -82,7 +84,7 @@ export class Endpoint {
     this.#protocol = isSecure ? https : http;
     // Building the context now reports an unreadable key at once, and not as `unknown` later.
     this.#tls = tls ? { secureContext: createSecureContext(tls), servername: tls.servername } : {};
-    this.pool = new Pool(this.#protocol.Agent);
+    this.pool = new Pool(this.#protocol.Agent, new Dialer(isSecure ? "secureConnect" : "connect"));
   }
 
   get isResting(): boolean {
@@ -98,7 +100,8 @@ export class Endpoint {
   async call(request: Request, attempt: Attempt): Promise<Record<string, unknown>> {
     this.#running.add(attempt);
     try {
-      const body = await readObject(await this.#open(request, attempt.stop.signal, attempt));
+      const body = await this.pool.inTurn(attempt.agent,
+        async () => readObject(await this.#open(request, attempt.stop.signal, attempt)));
       if (!body) throw new Failure("the response is not a JSON object");
       return body;
     } finally {
@@ -119,14 +122,14 @@ export class Endpoint {
   async #open(
     request: Request, signal: AbortSignal, attempt?: Attempt,
   ): Promise<http.IncomingMessage> {
+    signal.throwIfAborted();
     const { method, body } = request;
     const headers: Record<string, string> =
       { ...request.headers, Authorization: `Bearer ${this.#key}` };
     if (body !== undefined) headers["Content-Type"] = "application/json";
     const options: http.RequestOptions = {
-      ...this.#tls, method, headers, signal, agent: attempt?.agent ?? false,
-      lookup: this.pool.lookup, autoSelectFamily: true,
-      autoSelectFamilyAttemptTimeout: attempt && Math.ceil(attempt.dialMillis),
+      ...this.#tls, method, headers, signal, agent: attempt?.agent ?? this.pool.newAgent(false),
+      dial: { signal, staggerMillis: attempt?.dialMillis ?? DIAL_MILLIS },
     };
     let reply: http.IncomingMessage | undefined;
     while (!reply) {
@@ -157,18 +160,15 @@ export class Endpoint {
   /** Records what happens to the request's connection. */
   #watch(sent: http.ClientRequest, attempt: Attempt, onReady: () => unknown): void {
     sent.on("socket", (socket) => {
-      attempt.wasReused = !socket.connecting;
+      attempt.wasReused = this.#used.has(socket);
+      this.#used.add(socket);
       attempt.address = socket.connecting ? undefined : socket.remoteAddress;
-      if (attempt.wasReused) {
+      if (!socket.connecting) {
         onReady();
         return;
       }
       socket.once("connect", () => {
         attempt.address = socket.remoteAddress;
-        // Each entry has the form ADDRESS:PORT, and the last one has connected.
-        for (const one of socket.autoSelectFamilyAttemptedAddresses?.slice(0, -1) ?? []) {
-          this.pool.avoid(one.replace(/:\d+$/, ""));
-        }
       });
       socket.once(this.#protocol === https ? "secureConnect" : "connect", onReady);
     });

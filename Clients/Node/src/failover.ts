@@ -6,14 +6,13 @@
 
 import { setImmediate } from "node:timers";
 
+import { DIAL_MILLIS } from "./dialing";
 import { Attempt, type Endpoint, type Request } from "./endpoint";
 import { Failure } from "./errors";
 import { closeIdle } from "./pool";
 
 /** New connections of one call, after each node has had its attempt. */
 const REPEATS = 3;
-/** How long to wait for one address of a name before trying the next, as RFC 8305 recommends. */
-const DIAL_MILLIS = 250;
 
 export interface Call<T> {
   request: Request;
@@ -88,7 +87,7 @@ export class Race<T> {
       attempt.stop.abort();
       attempt.node.rest();
       if (performance.now() < attempt.slowAt) continue;
-      attempt.node.pool.avoid(attempt.address);
+      attempt.node.pool.dialer.avoid(attempt.address);
       // A firewall that has forgotten one idle connection has forgotten the others too.
       if (attempt.wasReused) closeIdle(attempt.agent);
     }
@@ -135,12 +134,12 @@ export class Race<T> {
       // The silence of a reused connection says nothing about the node.
       const count = this.#attempts.filter((other) => other.node === one.node && !other.wasReused &&
         (this.#running.has(other) || !other.address)).length;
-      return failsOpen && (one.isUndecided || count < Math.max(2, pool.addressCount)) &&
+      return failsOpen && (one.isUndecided || count < Math.max(2, pool.dialer.addressCount)) &&
         (!pool.isDown || pool.takeRenewal());
     });
     if (!failed) return undefined;
     this.#spent.add(failed);
-    failed.node.pool.avoid(failed.address);
+    failed.node.pool.dialer.avoid(failed.address);
     return failed.node;
   }
 
@@ -149,7 +148,7 @@ export class Race<T> {
     pool.needsRenewal = attempt.isUndecided = decisions.includes("unknown");
     if (attempt.isUndecided) {
       attempt.node.rest();
-      pool.avoid(attempt.address);
+      pool.dialer.avoid(attempt.address);
       return;
     }
     this.#isDecided = true;
@@ -163,7 +162,7 @@ export class Race<T> {
     const { status } = failure;
     if (status === 503) node.pool.needsRenewal = attempt.isUndecided = true;
     if (status !== undefined && status < 500) this.#spent.add(attempt);
-    else node.pool.avoid(attempt.address);
+    else node.pool.dialer.avoid(attempt.address);
     // A gateway can return 500, 502 or 504 for a request that a node has carried out.
     if (status !== undefined && (status < 500 || status === 503)) call.onRefusal?.(attempt);
     if (!failure.isRefusal) node.rest();

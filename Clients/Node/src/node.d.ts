@@ -24,9 +24,14 @@ declare module "node:dns" {
     address: string;
     family: number;
   }
+  export const ADDRCONFIG: number;
   export function lookup(
-    name: string, options: { all: true },
+    name: string, options: { all: true; hints: number },
     done: (error: Error | null, found: LookupAddress[]) => void): void;
+}
+
+declare module "node:net" {
+  export function isIP(text: string): number;
 }
 
 declare module "node:url" {
@@ -60,23 +65,32 @@ declare module "node:stream" {
 }
 
 declare module "node:http" {
-  import { LookupAddress } from "node:dns";
   import { Readable } from "node:stream";
 
   export type Lookup = (
-    name: string, options: { all?: boolean },
-    done: (error: Error | null, found?: string | LookupAddress[], family?: number) => void) => void;
+    name: string, options: object,
+    done: (error: null, address: string, family: number) => void) => void;
+  /** An agent passes a request's options on to `createConnection`, also those of this package. */
+  export interface ConnectOptions {
+    host: string;
+    dial: RequestOptions["dial"];
+    lookup?: Lookup;
+    autoSelectFamily?: boolean;
+  }
   export interface Socket {
     connecting: boolean;
     remoteAddress?: string;
-    autoSelectFamilyAttemptedAddresses?: string[];
+    on(event: "error", listener: (error: Error) => void): this;
     once(event: "connect" | "secureConnect", listener: () => void): this;
     destroy(): this;
   }
   export class Agent {
     freeSockets: Record<string, Socket[]>;
     maxFreeSockets: number;
-    constructor(options: { keepAlive: boolean; maxSockets: number; timeout: number });
+    constructor(options: { keepAlive?: boolean; maxSockets?: number; timeout?: number });
+    createConnection(
+      options: ConnectOptions, done?: (error: Error | null, socket?: Socket) => void,
+    ): Socket | undefined;
     destroy(): void;
   }
   export interface IncomingMessage extends Readable {
@@ -92,11 +106,9 @@ declare module "node:http" {
   export interface RequestOptions {
     method: string;
     headers: Record<string, string>;
-    agent: Agent | false;
+    agent: Agent;
     signal: AbortSignal;
-    lookup: Lookup;
-    autoSelectFamily: boolean;
-    autoSelectFamilyAttemptTimeout?: number;
+    dial: { signal: AbortSignal; staggerMillis: number };
   }
   export function request(
     url: string, options: RequestOptions, onReply: (reply: IncomingMessage) => void): ClientRequest;

@@ -4,8 +4,10 @@
 // about the next. A new connection starts in a pool of its own, which replaces the old pool if it
 // gets a decision. In an outage, the old connections therefore stay, and cost no handshakes.
 
-import { lookup, type LookupAddress } from "node:dns";
 import type { Agent, Lookup } from "node:http";
+import { isIP } from "node:net";
+
+import type { Dialer } from "./dialing";
 
 /** A node closes a connection after 30 s of silence, so the client closes it first. */
 const IDLE_MILLIS = 25_000;
@@ -23,20 +25,14 @@ export class Pool {
   #downUntil = 0;
   #agent: Agent;
   #renewsAt = 0;
-  #addresses: string[] = [];
-  /** Addresses that have failed, the most recent one last. */
-  #avoided: string[] = [];
+  readonly #turns = new WeakMap<Agent, { running: number; waiting: (() => void)[] }>();
 
-  constructor(private readonly agentClass: typeof Agent) {
+  constructor(private readonly agentClass: typeof Agent, readonly dialer: Dialer) {
     this.#agent = this.newAgent();
   }
 
   get agent(): Agent {
     return this.#agent;
-  }
-
-  get addressCount(): number {
-    return this.#addresses.length;
   }
 
   /** True after a call whose repeats have all failed. Repeats then need `takeRenewal`. */
@@ -48,8 +44,21 @@ export class Pool {
     this.#downUntil = value ? performance.now() + OUTAGE_MILLIS : 0;
   }
 
-  newAgent(): Agent {
-    return new this.agentClass({ keepAlive: true, maxSockets: CONNECTIONS, timeout: IDLE_MILLIS });
+  /** Its requests need the option `dial`. Without `keepAlive`, it serves one endless response. */
+  newAgent(keepAlive = true): Agent {
+    const agent = new this.agentClass(
+      keepAlive ? { keepAlive, maxSockets: CONNECTIONS, timeout: IDLE_MILLIS } : {});
+    const connect = agent.createConnection.bind(agent);
+    agent.createConnection = (options, done) => {
+      if (isIP(options.host)) return connect(options);
+      this.dialer.dial(options.host, options.dial, ({ address, family }) => {
+        const lookup: Lookup = (_name, _options, found) =>
+          queueMicrotask(() => found(null, address, family));
+        return connect({ ...options, lookup, autoSelectFamily: false })!;
+      }).then((socket) => done?.(null, socket), done);
+      return undefined;
+    };
+    return agent;
   }
 
   /** The old connections close as soon as they are idle. */
@@ -70,22 +79,20 @@ export class Pool {
     this.#renewsAt = performance.now() + RENEWAL_MILLIS;
   }
 
-  /** Makes new connections try this address last. */
-  avoid(address: string | undefined): void {
-    if (address) this.#avoided = [...this.#avoided.filter((one) => one !== address), address];
+  /** Runs a request once fewer than `CONNECTIONS` use the agent, which counts none that dial. */
+  async inTurn<T>(agent: Agent, run: () => Promise<T>): Promise<T> {
+    const turns = this.#turns.get(agent) ?? { running: 0, waiting: [] };
+    this.#turns.set(agent, turns);
+    if (turns.running < CONNECTIONS) turns.running++;
+    else await new Promise<void>((resolve) => turns.waiting.push(resolve));
+    try {
+      return await run();
+    } finally {
+      const next = turns.waiting.shift();
+      if (next) next();
+      else turns.running--;
+    }
   }
-
-  /** Resolves the name, and puts the addresses that have failed last. */
-  readonly lookup: Lookup = (name, options, done) => {
-    lookup(name, { ...options, all: true }, (error, found) => {
-      if (error) return done(error);
-      const rank = (one: LookupAddress): number => this.#avoided.indexOf(one.address);
-      this.#addresses = found.sort((one, other) => rank(one) - rank(other))
-        .map((one) => one.address);
-      this.#avoided = this.#avoided.filter((one) => this.#addresses.includes(one));
-      return options.all ? done(null, found) : done(null, found[0].address, found[0].family);
-    });
-  };
 }
 
 /** @internal */

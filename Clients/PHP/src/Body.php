@@ -26,21 +26,25 @@ final class Body
     }
 
     /**
-     * With a tag, curl gets the body only once it has connected. It then also cannot send that body
-     * again on its own.
+     * With a tag or with rivals, curl gets the body only once it has connected. It then also cannot
+     * send that body again on its own.
      *
+     * @param list<Transfer> $rivals If one has connected in the same instant, only it sends a body.
      * @return array<int, mixed>
      */
-    public function curlOptions(): array
+    public function curlOptions(array $rivals): array
     {
-        if ($this->uncounted === null) {
+        if ($this->uncounted === null && !$rivals) {
             return [CURLOPT_POSTFIELDS => $this->json];
         }
-        $size = max(strlen($this->json), strlen($this->uncounted));
+        $size = max(strlen($this->json), strlen($this->uncounted ?? ''));
         [$text, $offset] = [null, 0];
-        $read = function ($curl, $file, int $length) use ($size, &$text, &$offset): string {
+        $read = function ($curl, $file, int $length) use ($rivals, $size, &$text, &$offset) {
+            if (Transfer::firstThatHasSent($rivals)) {
+                return '';
+            }
             $this->holder ??= spl_object_id($curl);
-            $counts = $this->holder === spl_object_id($curl);
+            $counts = $this->uncounted === null || $this->holder === spl_object_id($curl);
             $text ??= str_pad($counts ? $this->json : $this->uncounted, $size);
             $offset += strlen($part = substr($text, $offset, $length));
             return $part;

@@ -127,7 +127,8 @@ final class HttpNodes implements Nodes
         Body $body,
         string $id,
     ): void {
-        curl_setopt_array($transfer->curl, ($method === 'GET' ? [] : $body->curlOptions()) + [
+        $content = $method === 'GET' ? [] : $body->curlOptions($transfer->rivals);
+        curl_setopt_array($transfer->curl, $content + [
             CURLOPT_URL => rtrim($transfer->node->url, '/') . $path,
             CURLOPT_CUSTOMREQUEST => $method,
             CURLOPT_RETURNTRANSFER => true,

@@ -13,7 +13,7 @@ final class Race
 {
     /** New connections of one call, after each node has had its attempt. */
     private const REPEATS = 3;
-    /** How long to wait for one address of a name, as RFC 8305 recommends. */
+    /** How long to wait for one address of a name before also trying the next (RFC 8305). */
     private const DIAL_SECONDS = 0.25;
     /** How long an outage is remembered after the last call that failed. */
     private const OUTAGE_SECONDS = 5;
@@ -76,6 +76,7 @@ final class Race
             if (getmypid() !== $this->process) {
                 throw new Unavailable('the process forked during a request', Unavailable::REJECTED);
             }
+            $this->closeRivals();
             if ($ended = curl_multi_info_read($this->multi)) {
                 $this->nextStart = 0;
                 return $this->remove($this->running[spl_object_id($ended['handle'])]);
@@ -125,6 +126,7 @@ final class Race
                 // A call that fails open begins on the old connection, which may still deny.
                 $renews = !$this->failsOpen && $node->needsRenewal && $node->takeRenewal();
                 $this->start(new Transfer($node, $renews));
+                $this->nextStart = self::now() + $this->patience;
             }
             return;
         }
@@ -172,14 +174,13 @@ final class Race
         $left = $this->deadline - $now;
         $transfer->overdueAt = $now + $left / ($this->failsOpen ? 3 : 2);
         $transfer->redialsAt = $now + min(self::DIAL_SECONDS, $left / 4);
-        $this->nextStart = $now + $this->patience;
         $this->started[] = $this->running[spl_object_id($transfer->curl)] = $transfer;
         curl_multi_add_handle($this->multi, $transfer->curl);
     }
 
     /**
-     * Replaces a transfer whose address does not accept the connection, and which has therefore
-     * sent nothing. Alone, curl would spend half of the deadline on each address.
+     * Tries the next address beside a transfer that is still connecting, which may only be slow.
+     * Alone, curl would spend half of its timeout on each address.
      */
     private function redial(): bool
     {
@@ -187,18 +188,33 @@ final class Race
             if (self::now() < $one->redialsAt) {
                 continue;
             }
-            $one->redialsAt = INF;
-            $order = $one->isConnecting() ? $one->nextOrder() : [];
-            if (count($order) > ++$one->dials) {
-                $next = new Transfer($one->node, true, $one->isRepeat, $order);
-                $next->dials = $one->dials;
+            $one->redialsAt = $one->isResolving() ? self::now() + self::DIAL_SECONDS : INF;
+            $order = $one->hasSent() ? [] : $one->nextOrder();
+            $rivals = [...$one->rivals, $one];
+            if (count($order) > count($rivals)) {
                 array_splice($this->started, array_search($one, $this->started, true), 1);
-                $this->remove($one);
-                $this->start($next);
+                $this->start(new Transfer($one->node, true, $one->isRepeat, $order, $rivals));
                 return true;
             }
         }
         return false;
+    }
+
+    /** Once an address has got an attempt's request, closes its connections to the others. */
+    private function closeRivals(): void
+    {
+        foreach ($this->started as $index => $last) {
+            $all = [...$last->rivals, $last];
+            if (!$last->rivals || !$winner = Transfer::firstThatHasSent($all)) {
+                continue;
+            }
+            $this->started[$index] = $winner;
+            foreach ($all as $one) {
+                if ($one !== $winner && isset($this->running[spl_object_id($one->curl)])) {
+                    $this->remove($one);
+                }
+            }
+        }
     }
 
     /** Waits for the first event that was not due at $before, or until a transfer progresses. */

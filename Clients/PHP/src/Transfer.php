@@ -9,10 +9,8 @@ final class Transfer
 {
     public readonly \CurlHandle $curl;
     public readonly \CurlShareHandle $pool;
-    /** When to leave an address that does not accept the connection. */
+    /** When to try the next address too, unless this transfer has connected. */
     public float $redialsAt = INF;
-    /** The addresses that were left before this transfer. */
-    public int $dials = 0;
     /** From when its silence justifies a repeat. */
     public float $overdueAt = 0;
     /** True after `unknown` or 503. */
@@ -26,12 +24,14 @@ final class Transfer
      * @param bool $isRenewal Whether it gets a new connection.
      * @param bool $isRepeat Whether the call has already asked this URL.
      * @param list<string> $order The addresses to try; empty for the resolver's.
+     * @param list<Transfer> $rivals Earlier transfers of the same attempt, to other addresses.
      */
     public function __construct(
         public readonly Endpoint $node,
         public readonly bool $isRenewal = false,
         public readonly bool $isRepeat = false,
         public readonly array $order = [],
+        public readonly array $rivals = [],
     ) {
         $this->curl = curl_init();
         $this->pool = $isRenewal ? Endpoint::newPool() : $node->pool();
@@ -53,9 +53,15 @@ final class Transfer
         return curl_errno($this->curl) === 65; // CURLE_SEND_FAIL_REWIND, which PHP does not define
     }
 
-    public function isConnecting(): bool
+    public function isResolving(): bool
     {
-        return !$this->hasSent() && curl_getinfo($this->curl, CURLINFO_CONNECT_TIME_T) === 0;
+        return !$this->hasSent() && curl_getinfo($this->curl, CURLINFO_NAMELOOKUP_TIME_T) === 0;
+    }
+
+    /** @param list<Transfer> $transfers */
+    public static function firstThatHasSent(array $transfers): ?self
+    {
+        return current(array_filter($transfers, fn ($one) => $one->hasSent())) ?: null;
     }
 
     /**

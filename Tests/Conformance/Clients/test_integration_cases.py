@@ -2,7 +2,8 @@
 
 In a case, `{ann}` and `{bob}` are new addresses, and `{lea}` has left the topic `news`. A second
 table, `FAILOVERS`, has what each client does when nodes are slow or fail, and a third,
-`CONDITIONS`, what it does when connections to one URL fail.
+`CONDITIONS`, what it does when connections to one URL fail. `test_distant_worker` adds
+connections that are only slow.
 """
 
 import contextlib
@@ -23,7 +24,9 @@ import pytest
 
 import guide
 from api import Api
-from cluster import DEADLINE, ROOT, Cluster, address, eventually
+from cluster import BINARY, DEADLINE, ROOT, Cluster, address, eventually
+from distant import NAMES as DISTANT_NAMES
+from distant import Distant
 from installing import environment, libraries, run
 from mailers import FRAMEWORKS, RECEIPT, Application
 from milter import PLACEHOLDER, MailServer, parsed, port_of
@@ -505,6 +508,54 @@ def test_condition(seen: dict[tuple[str, str], Any], client: str, title: str) ->
     if found.first and client != "swift":
         tags = [tuple(map(one.get, ("tag", "uncounted_tag", "tag_links"))) for one in found.first]
         assert tags == [(TAG, None, None)] + [(None, TAG, True)] * (len(tags) - 1)
+
+
+OPT_OUTS = {
+    "python": "quell.suppress(os.environ['WHO'], stream='marketing')",
+    "node": "quell.suppress(process.env.WHO, { stream: 'marketing' }).then(() => quell.close());",
+    "ruby": "QUELL.suppress(ENV['WHO'], stream: 'marketing')",
+    "php": "$quell->suppress(getenv('WHO'), 'marketing');"}
+LANGUAGES = {"nodemailer": "node", "rails": "ruby", "symfony": "php", "django": "python"}
+
+
+def from_afar(client: str, cluster: Cluster, line: Distant, seconds: float) -> dict[str, Any]:
+    """For each name, the statuses of a new client's mails, and whose opt-out it has sent."""
+    found, language = {}, LANGUAGES.get(client, client)
+    with Worker(client, cluster, line.prefix) as worker:
+        for name in DISTANT_NAMES:
+            url, who = f"https://{name}", address()
+            worker.use(url, seconds)
+            found[name] = [worker.send(one) for one in (BLOCKED, address())], who
+            if client == "swift":  # Its worker only checks; the command has the same transport.
+                run(*line.prefix, BINARY, "suppress", who, "--stream", "marketing",
+                    env=environment(cluster, nodes=url))
+            else:
+                with asking(language, OPT_OUTS[language], cluster, url, line.prefix,
+                            WHO=who) as program:
+                    program.wait(DEADLINE)
+    return found
+
+
+# Three round trips take 0.9 of the 2 seconds, which leaves too little for a busy machine.
+@pytest.mark.parametrize("seconds, at_once", [
+    (SILENCE_DEADLINE, len(CLIENTS)), pytest.param(2, 1, marks=pytest.mark.slow)])
+def test_distant_worker(own: Cluster, seconds: float, at_once: int, tmp_path: Path) -> None:
+    """Slow is not dead: a round trip of 300 ms and TLS, under a name with several addresses."""
+    if why := guide.lack("swift") or guide.lack("js"):
+        pytest.skip(why)
+    Api(own.node).suppress(BLOCKED, "*", "*", "legal")
+    try:
+        line = Distant(own.node, tmp_path)
+    except (PermissionError, FileNotFoundError):
+        pytest.skip("this machine permits no network namespace with a TUN device")
+    with line, ThreadPoolExecutor(at_once) as threads:
+        found = list(threads.map(lambda one: from_afar(one, own, line, seconds), CLIENTS))
+    written = [json.loads(one.body).get("address") for one in line.balancer.asked]
+    rows = {(client, name): (statuses, written.count(who), Api(own.node).check_many([who])[0])
+            for client, names in zip(CLIENTS, found, strict=True)
+            for name, (statuses, who) in names.items()}
+    assert not {row: seen for row, seen in rows.items()
+                if (*seen[:2], seen[2]["decision"]) != (["suppressed", "sent"], 1, "deny")}
 
 
 # Each program asks about a free address, and then twice about a blocked one. A request about HELD
