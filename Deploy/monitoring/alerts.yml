@@ -446,6 +446,17 @@ groups:
             The node runs with what it had before, but may not start again with these files. Correct
             them and reload. First: `quell config check` on the node.
 
+      - alert: QuellDependencyFailing
+        expr: quell_dependency_failing_state == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} is running without its {{ $labels.dependency }}'
+          description: >-
+            The node keeps serving: it buffers and then drops log lines, keeps its cluster keys, and
+            dials the last good addresses of its peers. Do not restart it before the key file and
+            DNS work again. First: `quell doctor`.
+
       - alert: QuellAllWereOff
         # Each was off from its start less that time on; a new node, +Inf, was never off.
         expr: |

@@ -514,6 +514,17 @@ tests:
           - {labels: '{alertname="QuellReloadFailed", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellReloadFailed", instance="n3"}', value: 1}
 
+  - name: a dependency that fails for long, and one that recovers
+    interval: 1m
+    input_series:
+      - {series: 'quell_dependency_failing_state{instance="n1",dependency="dns"}', values: '1x20'}
+      - {series: 'quell_dependency_failing_state{instance="n2",dependency="log"}', values: '0x4 1x3'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="QuellDependencyFailing", instance="n1"}', value: 1}
+
   - name: a wrong clock
     interval: 1m
     input_series:

@@ -44,8 +44,6 @@ package protocol SettingsStore: AnyObject {
     var isOutOfContact: Bool { get }
     /// The generation for the next write of a setting; nil if it cannot be replaced.
     func nextGeneration(of name: [UInt8]) -> UInt64?
-    /// Reads cluster.key again, and updates the catalog if the file has changed.
-    func readKeyFile()
     /// Replicates signed settings.
     ///
     /// With a request to answer, the node later calls `AdminService.acknowledged` or `refused`.

@@ -1,10 +1,4 @@
-// Host names to addresses: the system's resolver, on a thread of libuv's and never on the loop's.
-//
-//     Lookup ──► getaddrinfo, another thread ──► found(addresses), on the loop's thread
-//
-// Nothing is remembered here: whoever dials looks up again each time, so that a name may move while
-// nodes run. A question that is under way cannot be cut off, and a loop closes only after it; hence
-// `boundLookups`.
+// Host names to addresses, with the system's resolver.
 
 internal import CUV
 internal import Glibc
@@ -33,86 +27,38 @@ public func boundLookups() {
     _ = unsafe setenv("RES_OPTIONS", "timeout:2 attempts:2", 0)
 }
 
-/// One question to the resolver.
-@safe
-public final class Lookup {
-    private let request: UnsafeMutablePointer<uv_getaddrinfo_t>
-    private var found: ((Result<[String], LoopError>) -> Void)?
-
-    /// Asks for the addresses of a host.
-    ///
-    /// - Parameters:
-    ///   - loop: where the answer comes; it closes only after that.
-    ///   - host: a name, or a literal.
-    ///   - found: called once on the loop's thread, with at least one literal or the resolver's
-    ///     error; never after `cancel`.
-    /// - Throws: `.outOfFiles`, `.addressInvalid` for a name that is too long.
-    public init(
-        on loop: Loop,
-        host: String,
-        _ found: @escaping (Result<[String], LoopError>) -> Void
-    ) throws(LoopError) {
-        let request = unsafe allocate(uv_getaddrinfo_t())
-        // One answer an address, not one for each kind of socket.
-        var hints = unsafe addrinfo()
-        unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        let code = unsafe uv_getaddrinfo(
-            loop.raw,
-            request,
-            { request, status, list in
-                guard let request = unsafe request, let kept = unsafe request.pointee.data else {
-                    return
-                }
-                let lookup = unsafe Unmanaged<Lookup>.fromOpaque(kept).takeRetainedValue()
-                let hosts = unsafe Lookup.hosts(list)
-                unsafe uv_freeaddrinfo(list)
-                unsafe request.deallocate()
-                lookup.end(status, hosts)
-            },
-            host,
-            nil,
-            &hints
-        )
-        if code < 0 { unsafe request.deallocate() }
-        try check("uv_getaddrinfo", code, place: host)
-        unsafe self.request = request
-        self.found = found
-        unsafe request.pointee.data = Unmanaged.passRetained(self).toOpaque()
-    }
-
-    /// Wants no answer any more.
-    public func cancel() {
-        guard found != nil else { return }
-        found = nil
-        // Refused once a thread has begun it; it then ends by itself.
-        let raw = unsafe UnsafeMutableRawPointer(request).assumingMemoryBound(to: uv_req_t.self)
-        _ = unsafe uv_cancel(raw)
-    }
-
-    private func end(_ status: Int32, _ hosts: [String]) {
-        guard let found else { return }
-        self.found = nil
-        guard status == 0, !hosts.isEmpty else {
-            return found(.failure(.other(call: "getaddrinfo", code: status)))
-        }
-        found(.success(hosts))
-    }
-
-    /// The resolver's order is kept: it knows what is near.
-    private static func hosts(_ list: UnsafeMutablePointer<addrinfo>?) -> [String] {
-        var hosts: [String] = []
-        var next = unsafe list
-        while let entry = unsafe next, hosts.count < Limits.lookupAddressesCount {
-            var text = [CChar](repeating: 0, count: Limits.addressTextBytes)
-            let size = text.count
-            if unsafe uv_ip_name(entry.pointee.ai_addr, &text, size) == 0 {
-                let bytes = text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
-                hosts.append(String(decoding: bytes, as: UTF8.self))
-            }
-            unsafe next = entry.pointee.ai_next
-        }
-        return hosts
-    }
+/// Why a name has no address.
+public enum LookupFailure: Error, Sendable {
+    /// A name server says that the name does not exist, or has no address.
+    case unknownName
+    /// No name server gave a usable answer.
+    case noAnswer
 }
 
-@available(*, unavailable) extension Lookup: Sendable {}
+/// Returns at least one address of a host, in the resolver's order, which has the nearest first.
+///
+/// This blocks for as long as the resolver does, so a loop must run it in a `BlockingCall`.
+public func lookUpAddresses(of host: String) -> Result<[String], LookupFailure> {
+    // One entry for each address, not one for each kind of socket.
+    var hints = unsafe addrinfo()
+    unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+    var list: UnsafeMutablePointer<addrinfo>? = nil
+    let code: Int32 = unsafe getaddrinfo(host, nil, &hints, &list)
+    guard code == 0 else {
+        let isUnanswered: Bool = [EAI_AGAIN, EAI_FAIL, EAI_SYSTEM, EAI_MEMORY].contains(code)
+        return .failure(isUnanswered ? .noAnswer : .unknownName)
+    }
+    defer { unsafe freeaddrinfo(list) }
+    var hosts: [String] = []
+    var next = unsafe list
+    while let entry = unsafe next, hosts.count < Limits.lookupAddressesCount {
+        var text = [CChar](repeating: 0, count: Limits.addressTextBytes)
+        let size = text.count
+        if unsafe uv_ip_name(entry.pointee.ai_addr, &text, size) == 0 {
+            let bytes = text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
+            hosts.append(String(decoding: bytes, as: UTF8.self))
+        }
+        unsafe next = entry.pointee.ai_next
+    }
+    return hosts.isEmpty ? .failure(.unknownName) : .success(hosts)
+}

@@ -28,6 +28,8 @@ public final class Wake: HandleOwner, @unchecked Sendable {
     private let cell: UnsafeMutablePointer<uv_poll_t>
     private let bell: Int32
     private let isOpen = Atomic(true)
+    /// Called after a ring, ahead of the turn; only the loop's thread may use it.
+    var onRing: (() -> Void)?
 
     /// Hangs the bell on a loop; on that loop's thread.
     public init(loop: Loop) throws(LoopError) {
@@ -62,13 +64,16 @@ public final class Wake: HandleOwner, @unchecked Sendable {
 
     /// Takes the bell down; on the loop's thread.
     public func close() {
+        onRing = nil
         if isOpen.exchange(false, ordering: .releasing) { unsafe cell.closeHandle() }
     }
 
-    /// Waking was all; the turn follows the I/O callbacks.
+    /// The turn follows the I/O callbacks.
     private func silence() {
         var rings: eventfd_t = 0
         unsafe eventfd_read(bell, &rings)  // EAGAIN would mean that it is silent already
+        let callback: (() -> Void)? = onRing
+        callback?()
     }
 
     /// Somebody may be ringing still.

@@ -6,6 +6,8 @@
 // The process takes mails apart with a library in C (decision 0023). It holds no key and can open
 // nothing once it has begun, a mail that ends it costs that mail alone, and one that keeps it busy
 // ends it. The thread begins with the first mail, so a node without any has neither.
+//
+// Another thread stores mails for review, so that a folder that hangs delays no mailed opt-out.
 
 import EventLoop
 import Foundation
@@ -37,6 +39,9 @@ package final class MailCoordinator: Sendable {
     private let bell = DispatchSemaphore(value: 0)
     private let log: NodeLog
     private let review: ReviewFolder
+    private let reviews: DispatchQueue = DispatchQueue(label: "review")
+    /// The mails in that queue.
+    private let reviewsCount: Mutex<Int> = Mutex(0)
 
     package init(log: NodeLog, review: ReviewFolder) {
         self.log = log
@@ -45,6 +50,7 @@ package final class MailCoordinator: Sendable {
 
     /// Leaves a mail; false when too many wait.
     func post(_ order: MailOrder) -> Bool {
+        guard order.task == .read else { return postReview(order, cause: "not-understood") }
         let (isTaken, isFirst) = content.withLock { content in
             guard content.orders.count < Limits.mailOrdersCount else { return (false, false) }
             content.orders.append(order)
@@ -69,12 +75,7 @@ package final class MailCoordinator: Sendable {
                     content.orders.isEmpty ? nil : content.orders.removeFirst()
                 }
                 guard let order else { continue }
-                let result =
-                    order.task == .read
-                    ? read(order.mail, with: &reader, &failedOnce)
-                    : keep(order.mail, cause: "not-understood")
-                // Where the mailbox is full, the loop itself puts the mail off after its deadline.
-                _ = order.door.mailbox.post(.mailRead(order.exchange, result))
+                if let result = read(order, with: &reader, &failedOnce) { answer(order, result) }
                 if reader.complaint != complaint, let why = reader.complaint {
                     log.warning(
                         "inbound mail cannot be parsed and stays queued on the mail server",
@@ -87,12 +88,33 @@ package final class MailCoordinator: Sendable {
         thread.start()
     }
 
-    /// Reads a mail; one that makes the reader fail a second time goes to review.
+    private func answer(_ order: MailOrder, _ result: MailResult) {
+        // Where the mailbox is full, the loop itself puts the mail off after its deadline.
+        _ = order.door.mailbox.post(.mailRead(order.exchange, result))
+    }
+
+    /// Has a mail stored for review and answered; false when too many wait.
+    private func postReview(_ order: MailOrder, cause: String) -> Bool {
+        let hasRoom: Bool = reviewsCount.withLock { count in
+            guard count < Limits.mailOrdersCount else { return false }
+            count += 1
+            return true
+        }
+        guard hasRoom else { return false }
+        reviews.async { [self] in
+            answer(order, keep(order.mail, cause: cause))
+            reviewsCount.withLock { $0 -= 1 }
+        }
+        return true
+    }
+
+    /// Reads a mail; nil for one that goes to review, because it made the reader fail twice.
     private func read(
-        _ mail: LMTPMail,
+        _ order: MailOrder,
         with reader: inout MailChild,
         _ failedOnce: inout [Int]
-    ) -> MailResult {
+    ) -> MailResult? {
+        let mail: LMTPMail = order.mail
         if let reading = reader.read(mail.content, isFromNobody: mail.sender.isEmpty) {
             return .read(reading)
         }
@@ -104,7 +126,7 @@ package final class MailCoordinator: Sendable {
             "the mail parser crashed or timed out on a message",
             ["bytes": "\(mail.content.count)", "next": isRepeated ? "review" : "retry"]
         )
-        if isRepeated { return keep(mail, cause: "unreadable") }
+        if isRepeated { return postReview(order, cause: "unreadable") ? nil : .failed }
         failedOnce = failedOnce.suffix(Limits.failedMailsCount - 1) + [hash]
         return .failed
     }

@@ -24,6 +24,14 @@ public enum Crash {
         }
     }
 
+    /// Ends the process with this code shortly, even if its last message blocks on standard error.
+    public static func exitSoon(code: Int32) {
+        Thread {
+            sleep(Limits.lastLineSeconds)
+            _exit(code)
+        }.start()
+    }
+
     /// The address of the marker's path as a C string, because a signal cannot allocate one.
     private static let marker = Atomic<UInt>(0)
 
@@ -43,6 +51,9 @@ public enum Crash {
                     what to do if that is damaged
 
                     """
+                // Standard error may be a pipe that is no longer read.
+                _ = signal(SIGALRM) { _ in _exit(EXIT_FAILURE) }
+                _ = alarm(Limits.lastLineSeconds)
                 _ = unsafe write(STDERR_FILENO, line.utf8Start, line.utf8CodeUnitCount)
                 _ = signal(number, SIG_DFL)
                 _ = raise(number)

@@ -79,6 +79,14 @@ enum Limits {
     /// Ticks without progress after which a disk or a worker thread is stalled: 5 s, where a write
     /// times out after 2 s and an idle worker thread wakes twice a second.
     static let stalledTicks: UInt64 = 50
+    /// Seconds that a failed node waits for standard error to take its last line.
+    static let lastLineSeconds: UInt32 = 3
+    /// Seconds that the node loop waits, once, for the founding marker: a few flushes of a disk.
+    static let markerWaitSeconds: Double = 1
+    /// Ticks between two looks for lost log lines and for names that do not resolve: a second.
+    static let dependencyCheckTicks: UInt64 = 10
+    /// The addresses whose names a cache node keeps resolved: five voters and some replicas.
+    static let spareNamesCount: Int = 16
     /// Ticks between two checks that the data files exist: 0.5 s.
     static let dataCheckTicks: UInt64 = 5
     /// Ticks that a starting cache node waits for a nearer source of functions: 2 s.

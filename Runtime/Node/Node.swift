@@ -167,12 +167,14 @@ public enum Node {
         do {
             try config.checkACMEFolder()
             live = try LiveConfig(config)
-            try Reloader(live, metrics: metrics.listeners).start()
         } catch { throw .configuration(error.description) }
+        defer { live.flushLogs() }
+        do { try Reloader(live, metrics: metrics.listeners).start() } catch {
+            throw .configuration(error.description)
+        }
         metrics.listeners.listeners.withLock {
             $0 = ListenerKind.allCases.compactMap { live.listeners[$0] }
         }
-        defer { live.requests.flush() }
         let ending: Ending?
         do {
             ending = try start(config, keyFile, live, metrics)

@@ -24,11 +24,8 @@ struct ServiceNotifier {
         }
     }
 
-    /// Ends the wait of `systemctl start`.
-    mutating func reportStart() {
-        hasStarted = true
-        send("READY=1", flags: 0)
-    }
+    /// Ends the wait of `systemctl start`; call it again until `hasStarted`.
+    mutating func reportStart() { hasStarted = send("READY=1") }
 
     /// Call this in each tick in which the node works.
     mutating func reportLife() {
@@ -36,27 +33,28 @@ struct ServiceNotifier {
         silentTicks += 1
         guard silentTicks >= periodTicks else { return }
         silentTicks = 0
-        // A service manager that reads nothing must not block the node loop.
-        send("WATCHDOG=1", flags: Int32(MSG_DONTWAIT))
+        _ = send("WATCHDOG=1")
     }
 
-    private func send(_ message: String, flags: Int32) {
-        guard let path else { return }
+    /// Returns false if the service manager's queue is full, for which the node loop must not wait.
+    private func send(_ message: String) -> Bool {
+        guard let path else { return true }
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
         var name = Array(path.utf8)
         guard let first = name.first, name.count < MemoryLayout.size(ofValue: address.sun_path)
-        else { return }
+        else { return true }
         if first == UInt8(ascii: "@") { name[0] = 0 }  // an abstract socket
         unsafe withUnsafeMutableBytes(of: &address.sun_path) { unsafe $0.copyBytes(from: name) }
         // The socket is kept open, because clients can use up the process's descriptors.
-        guard let socket: Int32 = ServiceNotifier.socket else { return }
+        guard let socket: Int32 = ServiceNotifier.socket else { return true }
         let bytes = Array(message.utf8)
         let count = socklen_t(MemoryLayout<sa_family_t>.size + name.count)
         // The service manager has its own timeouts for a message that does not arrive.
-        _ = unsafe withUnsafePointer(to: &address) { pointer in
+        return unsafe withUnsafePointer(to: &address) { pointer in
             unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                unsafe sendto(socket, bytes, bytes.count, flags, $0, count)
+                unsafe sendto(socket, bytes, bytes.count, Int32(MSG_DONTWAIT), $0, count) >= 0
+                    || errno != EAGAIN
             }
         }
     }

@@ -26,8 +26,10 @@ package enum Limits {
     static let accessBufferBytes: Int = 8 << 20
     /// How long access lines are collected before one write.
     static let accessBatchSeconds: Double = 0.02
-    /// How long a node that stops waits for its access log.
-    static let accessFlushSeconds: Double = 1
+    /// Bytes of the node's log that may wait for a slow destination: 5,000 lines.
+    static let logBufferBytes: Int = 1 << 20
+    /// How long a node that exits waits for its logs.
+    static let logFlushSeconds: Double = 1
     /// Log lines about refused keys in each interval, and as many about failed handshakes.
     ///
     /// The counters have the rest.

@@ -3,6 +3,7 @@
 // One thread replaces it. Each event loop compares `generation` with the one it saw last, which
 // costs one atomic load, and then copies the values that it uses.
 
+import Foundation
 package import Servers
 import Synchronization
 
@@ -15,12 +16,11 @@ package final class LiveConfig: Sendable {
     private let current: Mutex<Config>
     private let changes = Atomic<Int>(0)
 
-    /// Starts the threads of the access log and of TLS handshakes; opens no port.
+    /// Starts the threads of the logs and of TLS handshakes; opens no port.
     package init(_ config: Config) throws(ConfigError) {
         let output: LogOutput? = try LogOutput.open(config.accessLog)
         log = NodeLog(name: config.name, level: config.logLevel, isJSON: config.logsJSON)
-        requests = RequestLog(log)
-        requests.use(output)
+        requests = RequestLog(log, to: output)
         var states: [ListenerKind: ListenerState] = [:]
         for kind in ListenerKind.securable + [.acme] where config.address(of: kind) != nil {
             // Half as many as worker threads: a flood of handshakes leaves them most of the CPU.
@@ -37,10 +37,17 @@ package final class LiveConfig: Sendable {
     /// Increases with each reload.
     package var generation: Int { changes.load(ordering: .acquiring) }
 
+    /// Waits, for a limited time, until the buffered lines of both logs are written.
+    package func flushLogs() {
+        let deadline: DispatchTime = .now() + Limits.logFlushSeconds
+        log.queue.flush(until: deadline)
+        requests.queue.flush(until: deadline)
+    }
+
     /// Switches to a configuration whose files have been opened and checked.
     package func adopt(_ config: Config, accessLog: LogOutput?) {
         log.set(level: config.logLevel, isJSON: config.logsJSON)
-        requests.use(accessLog)
+        requests.queue.use(accessLog)
         current.withLock { $0 = config }
         changes.add(1, ordering: .releasing)
     }

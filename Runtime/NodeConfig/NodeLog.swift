@@ -13,12 +13,23 @@ package final class NodeLog: Sendable {
     /// The word in brackets in each line; by default it would be the name of this module.
     private static let source: String = "Node"
     let name: String
+    /// The lines that are not written yet; no method of the log waits for them.
+    package let queue: LogQueue
     private let text: Logger
     private let settings: Mutex<(level: Logger.Level, isJSON: Bool)> = Mutex((.info, false))
 
     /// - Parameter level: one of the configuration's words.
     package init(name: String, level: String, isJSON: Bool = false) {
-        var logger = Logger(label: "quell") { StreamLogHandler.standardOutput(label: $0) }
+        let queue: LogQueue = LogQueue(
+            threadName: "node-log",
+            to: LogOutput.standard,
+            capacityBytes: Limits.logBufferBytes,
+            batchSeconds: 0
+        )
+        self.queue = queue
+        var logger = Logger(label: "quell") { (label: String) in
+            StreamLogHandler(label: label, stream: LogQueueStream(queue: queue))
+        }
         logger.logLevel = .trace
         logger[metadataKey: "node"] = "\(name)"
         text = logger
@@ -67,7 +78,7 @@ package final class NodeLog: Sendable {
                 json.string(value)
             }
         }
-        _ = LogOutput.standard.write(line)  // there is nowhere else to report a failure
+        queue.append(line)
     }
 
     /// Appends one line with the members that every line has, followed by those of `members`.

@@ -4,7 +4,6 @@
 // a bounded buffer to a thread of their own. The other two are limited to a few lines a second.
 
 import EventLoop
-import Foundation
 package import Servers
 import Synchronization
 import Wire
@@ -32,47 +31,23 @@ package final class RequestLog: ListenerLog {
     }
 
     private let log: NodeLog
-    private let buffer = Mutex<[UInt8]>([])
-    private let filled = DispatchSemaphore(value: 0)
-    private let output = Mutex<LogOutput?>(nil)
-    /// Counts the writes that have begun and not ended.
-    private let writing = DispatchGroup()
-    private let dropped = Atomic<Int>(0)
+    /// The access log's lines that are not written yet.
+    package let queue: LogQueue
     private let keyLines = Mutex(Allowance())
     private let handshakeLines = Mutex(Allowance())
 
     /// Starts the thread that writes the access log; it sleeps while there is nothing to write.
-    init(_ log: NodeLog) {
+    init(_ log: NodeLog, to destination: LogOutput?) {
         self.log = log
-        Thread { [self] in
-            nameThread("access-log")
-            while true { writeBuffered() }
-        }.start()
+        queue = LogQueue(
+            threadName: "access-log",
+            to: destination,
+            capacityBytes: Limits.accessBufferBytes,
+            batchSeconds: Limits.accessBatchSeconds
+        )
     }
 
-    /// Access lines that were lost, because the destination was too slow or refused them.
-    package var droppedCount: Int { dropped.load(ordering: .relaxed) }
-
-    /// Sets the destination of the access log.
-    func use(_ destination: LogOutput?) { output.withLock { $0 = destination } }
-
-    /// Waits, for a limited time, until the buffered lines are written.
-    package func flush() { _ = writing.wait(timeout: .now() + Limits.accessFlushSeconds) }
-
-    package func request(_ record: AccessRecord) {
-        let line: [UInt8] = format(record)
-        buffer.withLock { buffer in
-            guard buffer.count < Limits.accessBufferBytes else {
-                dropped.add(1, ordering: .relaxed)
-                return
-            }
-            if buffer.isEmpty {
-                writing.enter()
-                filled.signal()
-            }
-            buffer += line
-        }
-    }
+    package func request(_ record: AccessRecord) { queue.append(format(record)) }
 
     package func refusedKey(
         _ cause: KeyRefusal,
@@ -90,16 +65,6 @@ package final class RequestLog: ListenerLog {
         let facts: [String: String] = ["listener": listener, "client": client, "cause": cause]
         guard let facts = handshakeLines.withLock({ $0.admit(facts) }) else { return }
         log.debug("a TLS handshake failed", facts)
-    }
-
-    private func writeBuffered() {
-        filled.wait()
-        defer { writing.leave() }
-        // Lines that arrive meanwhile share one wake-up of this thread.
-        Thread.sleep(forTimeInterval: Limits.accessBatchSeconds)
-        var lines: [UInt8] = []
-        buffer.withLock { swap(&$0, &lines) }
-        dropped.add(output.withLock { $0 }?.write(lines) ?? 0, ordering: .relaxed)
     }
 
     private func format(_ record: AccessRecord) -> [UInt8] {

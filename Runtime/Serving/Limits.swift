@@ -5,6 +5,12 @@ import Cluster
 enum Limits {
     /// The file of an ACME challenge, which has 87 bytes.
     static let challengeBytes: Int = 4_096
+    /// Challenge files that one listener of a worker thread reads at once, each with a thread.
+    static let challengeReadsCount: Int = 16
+    /// Requests that wait for those reads: an order has up to 100 names.
+    static let challengeRequestsCount: Int = 256
+    /// How long such a request waits: a busy share may need a few seconds.
+    static let challengeNanos: UInt64 = 5_000_000_000
     /// Messages that wait for a serving loop: twice the writes that may wait for an acknowledgment,
     /// because each brings a change and an answer; 16,384 of 200 bytes are 3 MiB.
     static let loopMailboxCount = 2 * Cluster.Limits.waitingWritesCount

@@ -218,8 +218,6 @@ extension FakeNode: AdminListener, SettingsStore {
         (catalog.registers[name]?.generation ?? 0) + 1
     }
 
-    func readKeyFile() {}
-
     func write(_ registers: [Register], answering request: (Exchange, AdminAnswer)?) {
         written += registers
         apply(registers)

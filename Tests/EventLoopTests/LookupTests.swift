@@ -15,21 +15,25 @@ import Testing
         }
     }
 
-    @Test("a literal is its own address, an unknown name an error; a cancelled question is silent")
+    @Test("a literal is its own address, an unknown name an error; an abandoned call is silent")
     func answers() throws {
         let loop = try Loop()
-        var found: [String: Result<[String], LoopError>] = [:]
+        var found: [String: Result<[String], LookupFailure>] = [:]
         // A literal needs no name server, and `invalid` never is a name (RFC 6761, 6.4).
-        for host in ["127.0.0.9", "::1", "n1.invalid"] {
-            _ = try Lookup(on: loop, host: host) { found[host] = $0 }
+        for host in ["127.0.0.9", "::1", "n1.invalid", "127.0.0.1"] {
+            let call = try BlockingCall(
+                on: loop,
+                threadName: "lookup",
+                work: { lookUpAddresses(of: host) },
+                done: { found[host] = $0 }
+            )
+            if host == "127.0.0.1" { call.abandon() }
         }
-        let late = try Lookup(on: loop, host: "127.0.0.1") { found["late"] = $0 }
-        late.cancel()
         loop.run()
         loop.close()
         #expect(found["127.0.0.9"] == .success(["127.0.0.9"]))
         #expect(found["::1"] == .success(["::1"]))
-        #expect(throws: LoopError.self) { try found["n1.invalid"]?.get() }
-        #expect(found["late"] == nil)
+        #expect(throws: LookupFailure.self) { try found["n1.invalid"]?.get() }
+        #expect(found["127.0.0.1"] == nil)
     }
 }

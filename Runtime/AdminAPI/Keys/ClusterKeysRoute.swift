@@ -41,8 +41,11 @@ extension AdminService {
     ) throws -> Disposition {
         let id = try keyID(try call.json().required("id"))
         try catalog.require(.keyRotation)
-        store.readKeyFile()
-        _ = try accepted(id)
+        // The refusal of an unknown key waits, because the node may have yet to read its file.
+        let keys: ClusterKeys = catalog.clusterKeys
+        if keys.retired.contains(id) || keys.held.contains(where: { $0.id == id }) {
+            _ = try accepted(id)
+        }
         return try whenFresh(exchange, by: admin, isPatient: true) { service in
             try service.use(id, by: admin, exchange)
         }

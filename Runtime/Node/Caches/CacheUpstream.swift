@@ -102,6 +102,7 @@ final class CacheUpstream: PeerService {
             options: options
         )
         self.server = server
+        server.keepResolved(choice.likely)
         do throws(LoopError) {
             for holder in choice.dialed { try server.dial(host: holder.host, port: holder.port) }
         } catch {
@@ -155,6 +156,7 @@ final class CacheUpstream: PeerService {
     /// Takes the addresses of the full nodes from an upstream node.
     func learn(_ addresses: [NodeID: String]) {
         choice.learn(addresses.compactMapValues { PeerAddress($0) })
+        server?.keepResolved(choice.likely)
     }
 
     /// Who is linked, as status shows it.

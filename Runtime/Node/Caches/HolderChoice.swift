@@ -81,6 +81,11 @@ struct HolderChoice {
         reserve = Array(join.dropFirst(Cluster.Limits.holdersCount))
     }
 
+    /// The addresses that this node is most likely to need during a DNS outage.
+    var likely: [(host: String, port: Int)] {
+        (dialed + reserve).prefix(Limits.spareNamesCount).map { (host: $0.host, port: $0.port) }
+    }
+
     /// Replaces the addresses of the full nodes.
     mutating func learn(_ addresses: [NodeID: PeerAddress]) {
         learned = Dictionary(addresses.map { ($0.value, $0.key) }) { first, _ in first }

@@ -55,6 +55,8 @@ final class FunctionLogCopier: Sendable {
         guard let round = next.withLock({ $0.take() }) else { return }
         positions = positions.filter { $0.value.version != nil }
         for version in round.versions {
+            // Functions must not fill the buffer that the node's own lines need.
+            log.queue.waitUntilEmpty()
             let id: ObjectIdentifier = ObjectIdentifier(version)
             var position: Position = positions[id] ?? Position(version: version)
             if round.scope == .all { copyLines(of: version, &position) }

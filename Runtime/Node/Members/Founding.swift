@@ -13,11 +13,13 @@
 import AdminAPI
 import Cluster
 import EventLoop
+import Foundation
 import NodeCatalog
 import NodeConfig
 import Servers
 import Storage
 import Suppression
+import Synchronization
 import Token
 
 /// Writes the first settings of a new cluster.
@@ -30,34 +32,29 @@ final class ClusterBootstrap {
     /// When this node began to wait for peers.
     private var listeningSince: RunningTime?
     private var hasRefused: Bool = false
-    /// What the next start would find; nil until this node knows that its cluster exists.
-    private var recorded: Founding.Evidence?
+    /// The founding marker when the node started.
+    private let firstMarkerPath: String?
+    /// Nil until this node knows that its cluster exists.
+    private var marker: MarkerWriter?
 
     init(on node: NodeLoop) {
         self.node = node
         founding = node.config.isFounder ? Founding(node.config) : nil
+        firstMarkerPath = node.config.isFounder ? FoundingFiles(node.config).markerPath : nil
     }
 
     /// Whether the cluster has outgrown the configured voters, and no file prevents a second one.
     var mayFoundAgain: Bool {
-        recorded?.permitsFounding == true && !Set(node.keepers).isSubset(of: node.config.voters)
+        marker?.outcome?.permitsFounding == true
+            && !Set(node.keepers).isSubset(of: node.config.voters)
     }
 
     /// Leaves the marker as soon as this node knows that its cluster exists.
     func record() {
-        guard founding != nil, recorded == nil,
+        guard founding != nil, marker == nil,
             node.catalog.clusterID != 0 || node.peers.hasMetCluster
         else { return }
-        let files: FoundingFiles = FoundingFiles(node.config)
-        files.noteFounded()
-        recorded = files.evidence
-        guard recorded?.permitsFounding == true else { return }
-        node.log.warning(
-            """
-            the founding marker cannot be stored outside the data directory; set \
-            `bootstrap: false`, or an empty disk may create a second cluster
-            """
-        )
+        marker = MarkerWriter(node.config, log: node.log)
     }
 
     /// Founds the cluster, waits or refuses.
@@ -92,7 +89,7 @@ final class ClusterBootstrap {
     private func refuse() {
         guard !hasRefused else { return }
         hasRefused = true
-        let marker: String? = FoundingFiles(node.config).markerPath
+        let marker: String? = self.marker?.outcome?.path ?? firstMarkerPath
         let cause: String =
             marker != nil || node.peers.hasMetCluster
             ? "this node has belonged to a cluster" : "the permit from `quell init` is gone"
@@ -140,4 +137,35 @@ final class ClusterBootstrap {
         node.request(node.firstRegisters.map { .register($0) }, policy: .strict, waiter: .bootstrap)
         node.flushBatch()
     }
+}
+
+/// Stores the founding marker on a thread of its own, because its folder may be a network share.
+private final class MarkerWriter: Sendable {
+    /// What the next start would find.
+    typealias Outcome = (path: String?, permitsFounding: Bool)
+
+    private let found: Mutex<Outcome?> = Mutex(nil)
+
+    /// Waits briefly, so that a working disk has the marker before the cluster takes an opt-out.
+    init(_ config: Config, log: NodeLog) {
+        let done: DispatchSemaphore = DispatchSemaphore(value: 0)
+        Thread { [self] in
+            defer { done.signal() }
+            let files: FoundingFiles = FoundingFiles(config)
+            files.noteFounded()
+            let result: Outcome = (files.markerPath, files.evidence.permitsFounding)
+            found.withLock { $0 = result }
+            guard result.permitsFounding else { return }
+            log.warning(
+                """
+                the founding marker cannot be stored outside the data directory; set \
+                `bootstrap: false`, or an empty disk may create a second cluster
+                """
+            )
+        }.start()
+        _ = done.wait(timeout: .now() + Limits.markerWaitSeconds)
+    }
+
+    /// Nil until the folders have responded.
+    var outcome: Outcome? { found.withLock { $0 } }
 }

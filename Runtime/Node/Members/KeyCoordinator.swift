@@ -9,7 +9,6 @@
 
 import AdminAPI
 import Cluster
-import Glibc
 import NodeCatalog
 import NodeConfig
 import Servers
@@ -23,22 +22,22 @@ struct KeyCoordinator {
     var unconfirmed: ClusterKeyFile?
     /// What was read last, good or not; nil before the first look.
     var text: [UInt8]?
-    var readNanos: UInt64 = 0
+    let watched: WatchedKeyFile
     /// Settings of peers that did not count when they came.
     var doubted: [(register: Register, from: NodeID, nanos: UInt64)] = []
     /// The log has said that a peer goes by another recovery key.
     var hasToldRival = false
 
-    init(_ file: ClusterKeyFile) { self.file = file }
+    init(_ file: ClusterKeyFile, path: String) {
+        self.file = file
+        watched = WatchedKeyFile(path: path, periodNanos: AdminAPI.Limits.keyFileNanos)
+    }
 }
 
 extension NodeLoop {
     /// Once a tick.
-    func keysTick(now: UInt64) {
-        if now >= keyDesk.readNanos + AdminAPI.Limits.keyFileNanos {
-            keyDesk.readNanos = now
-            readKeyFile()
-        }
+    func keysTick() {
+        adoptKeyFile()
         tellDoubted(before: provenNanos ?? 0)
         // A new signature alone renews no catalog, and must not pile up for one later turn.
         if signatories.review() { renewCatalog() }
@@ -46,12 +45,8 @@ extension NodeLoop {
     }
 
     /// Takes up what the operator has put into cluster.key; a file that has gone changes nothing.
-    func readKeyFile() {
-        var about = stat()
-        // A pipe was emptied at the start, and opening it again would wait for a writer.
-        guard unsafe stat(config.clusterKeyFile, &about) == 0, about.st_mode & S_IFMT == S_IFREG,
-            let text = KeyFile.read(config.clusterKeyFile), text != keyDesk.text
-        else { return }
+    private func adoptKeyFile() {
+        guard let text = keyDesk.watched.bytes, text != keyDesk.text else { return }
         keyDesk.text = text
         let file = ClusterKeyFile(text: text)
         if keyDesk.unconfirmed.take() != nil { acceptPeerKeys() }

@@ -141,10 +141,16 @@ final class HealthWatch {
         var own = ClusterHealth.Member(id: node.identity.nodeID, name: name, state: .alive)
         own.report = ownReport
         var all: [ClusterHealth.Member] = [own]
+        let unresolved: [String] = node.dependencies.unresolved.map(\.address)
+        let rows: [MemberRow] = unresolved.isEmpty ? [] : node.memberRows
         for peer in node.knownPeers where !peer.state.isGone {
             var member = ClusterHealth.Member(id: peer.node, name: peer.name, state: peer.state)
             member.isConnected = peer.isLinked
             member.report = reports[peer.node]
+            let row: MemberRow? = rows.first { $0.record.node == peer.node }
+            if let row, unresolved.contains(row.record.facts.address) {
+                member.unresolvedOn = name
+            }
             if let slot: Int = node.voters.slot(of: peer.node) {
                 member.hasConfirmed = node.hasConfirmed(slot: slot)
             }
@@ -169,7 +175,7 @@ final class HealthWatch {
         examineConfiguration(add)
         examineBackups(add)
         examineWork(add)
-        return found + node.edgeFindings
+        return found + node.edgeFindings + node.dependencies.findings
     }
 
     /// Takes the kind, the cause, the problem and the next step.
@@ -198,6 +204,10 @@ final class HealthWatch {
     private func explain(_ cause: Unready) -> (why: String, next: String) {
         let parts: [Substring] = cause.words.split(separator: ";", maxSplits: 1)
         let why: String = String(parts[0])
+        let needsPeers: [Unready] = [.learner, .noLease, .stale, .noHolder, .unlinked]
+        if node.dependencies.isCutOffByDNS, needsPeers.contains(cause) {
+            return (why, ClusterHealth.dnsStep(on: name))
+        }
         if let next: String = node.nextStep(for: cause) { return (why, next) }
         if parts.count == 2, parts[1].contains("`") { return (why, String(parts[1].dropFirst())) }
         let next: String =

@@ -150,6 +150,7 @@ final class NodeLoop: Turn {
     private(set) lazy var leaves: LeaveCoordinator = LeaveCoordinator(on: self)
     private(set) lazy var notices: NoticeDriver = NoticeDriver(on: self)
     private(set) lazy var healthWatch: HealthWatch = HealthWatch(on: self)
+    private(set) lazy var dependencies: DependencyWatch = DependencyWatch(on: self)
     var progress: PeerProgress
     private let beganJoining: Bool
     private(set) lazy var joiner: JoinDriver = JoinDriver(on: self, isJoining: beganJoining)
@@ -187,7 +188,7 @@ final class NodeLoop: Turn {
         answers = Array(repeating: [], count: parts.doors.count)
         metrics = parts.metrics
         signatories = parts.signatories
-        keyDesk = KeyCoordinator(parts.keyFile)
+        keyDesk = KeyCoordinator(parts.keyFile, path: parts.config.clusterKeyFile)
         identity = parts.identity
         firstRegisters = parts.firstRegisters
         log = parts.log
@@ -808,7 +809,7 @@ final class NodeLoop: Turn {
         witnesses.tick(now: now)
         clocks.tick()
         upgrade.tick()
-        keysTick(now: now)
+        keysTick()
         purges.tick()
         sweeper.tick(now: now)
         counter.tick(now: now)
@@ -833,6 +834,7 @@ final class NodeLoop: Turn {
         leaves.tick(now: loop.clock.now)
         earlyConsents.tick()
         healthWatch.tick(committed: lastCommitted)
+        dependencies.tick()
         // A restart cures a stalled thread, but would end the checks of a node whose disk hangs.
         if !healthWatch.isWorkerStalled { notifier.reportLife() }
         notices.tick(now: now, over: holders?.server ?? peers.server)

@@ -54,7 +54,10 @@ extension NodeLoop {
         metrics.unseenNanos.set(Int(clamping: progress.unseenNanos(now: now().bootNanos)))
         metrics.receiptsSent.set(progress.receiptsSent)
         metrics.receiptsReceived.set(progress.receiptsReceived)
-        metrics.listeners.droppedLines.set(live.requests.droppedCount)
+        metrics.listeners.droppedLines.set(live.requests.queue.droppedCount)
+        metrics.listeners.droppedLogLines.set(log.queue.droppedCount)
+        let states: [(name: String, isFailing: Bool)] = dependencies.states
+        metrics.listeners.dependencies.withLock { $0 = states }
         var expiries: [(tenant: String, key: String, seconds: UInt64)] = []
         for key in catalog.expiringKeys {
             guard let tenant = catalog.ownerName(of: key) else { continue }

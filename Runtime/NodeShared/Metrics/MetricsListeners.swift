@@ -15,6 +15,8 @@ package final class ListenerMetrics: Sendable {
     package let reloadFailed = Gauge()
     package let restartKeys = Gauge()
     package let droppedLines = Gauge()
+    package let droppedLogLines: Gauge = Gauge()
+    package let dependencies: Mutex<[(name: String, isFailing: Bool)]> = Mutex([])
     package let residentBytes = Gauge()
     package let anonymousBytes = Gauge()
 
@@ -56,6 +58,11 @@ extension MetricsPage {
         gauge(.reloadFailed, metrics.reloadFailed)
         gauge(.restartKeys, metrics.restartKeys)
         sum(.droppedLines, "counter", [UInt64(metrics.droppedLines.now)])
+        sum(.droppedLogLines, "counter", [UInt64(metrics.droppedLogLines.now)])
+        head(.dependencyFailing, "gauge")
+        for (name, isFailing) in metrics.dependencies.withLock({ $0 }) {
+            sample(.dependencyFailing, labels: "dependency=\"\(name)\"", isFailing ? "1" : "0")
+        }
         gauge(.resident, metrics.residentBytes)
         gauge(.anonymous, metrics.anonymousBytes)
     }

@@ -97,6 +97,19 @@ extension Limits {
     /// Addresses that are dialed: those of all members, and as many seeds.
     static let peerTargets = 256
 
+    /// Host names whose addresses are remembered: those that are dialed, and as many former ones.
+    static let peerNamesCount: Int = 2 * peerTargets
+
+    /// How long a dial waits for a lookup before it tries the last good address. The lookup goes
+    /// on, so a slower name server costs at most one wasted connection.
+    static let lookupPatienceMilliseconds: UInt64 = 1_000
+
+    /// When a lookup is reported as unanswered: the resolver gives up on one server after 4 s.
+    static let lookupOverdueMilliseconds: UInt64 = 5_000
+
+    /// Between two background lookups of a name that resolves.
+    static let lookupPeriodMilliseconds: UInt64 = 60_000
+
     /// Nodes of which the number of links is remembered. A forgotten one costs a wait for
     /// `peerSilenceMilliseconds` in a rare case; 24 bytes each.
     static let peerRecords = 1_024

@@ -13,7 +13,7 @@ public enum PeerEnd: Error, Hashable, Sendable {
     case farewell(PeerFarewell)
     /// The system reports this negated errno.
     case failed(code: Int32)
-    /// The resolver has no address for the name that was dialed.
+    /// The resolver has no address for the name, and its node is not at its last good address.
     case nameUnknown
     /// Nothing was heard for the time allowed.
     case silent

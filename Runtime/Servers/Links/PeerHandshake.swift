@@ -110,6 +110,7 @@ extension PeerLink {
 
     /// The dialer knows its peer, freshly: the acceptor's hello answers our random.
     private func propose(to peer: PeerIdentity) {
+        guard server.expects(peer, on: id) else { return fail(.nameUnknown) }
         if let refusal = server.identity.refusal(of: peer) {
             guard refusal == .cloned else { return fail(refusal) }
             server.reportClone(of: server.identity, peer)

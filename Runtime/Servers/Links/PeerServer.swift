@@ -38,6 +38,10 @@ public final class PeerServer {
     private(set) var now: UInt64
 
     var targets: [PeerTarget] = []
+    /// By address; an entry outlives its target, because a cache node returns to old addresses.
+    var names: [[UInt8]: PeerName] = [:]
+    /// The names that are kept resolved although they are not dialed.
+    var spareNames: [PeerName] = []
     var byID: [PeerLinkID: PeerLink] = [:]
     var lastID: UInt64 = 0
     /// The key with which to resume an address that was given up.
@@ -122,6 +126,7 @@ public final class PeerServer {
         guard !isEnding, !targets.contains(where: { $0.address == address }) else { return true }
         guard targets.count < Limits.peerTargets else { return false }
         var target: PeerTarget = PeerTarget(host: host, port: port)
+        target.name = name(host: host, port: port)
         target.firstKey = nextKeys.removeValue(forKey: address) ?? 0
         targets.append(target)
         begin(targets.count - 1)
@@ -320,10 +325,14 @@ public final class PeerServer {
         for index in targets.indices {
             if let dial = targets[index].dial {
                 if now > dial.deadline { dial.stream?.close() }
-            } else if targets[index].link == nil, now >= targets[index].due {
+                fallBackIfDue(index)
+            } else if targets[index].link == nil,
+                now >= targets[index].due || targets[index].resolved != nil
+            {
                 begin(index)
             }
         }
+        refreshNames()
     }
 
     /// A link has something to read, or has ended.
@@ -352,6 +361,8 @@ public final class PeerServer {
         listener = nil
         for target in targets { target.dial?.close() }
         targets.removeAll()
+        for name in names.values { name.lookup?.abandon() }
+        (names, spareNames) = ([:], [])
     }
 }
 

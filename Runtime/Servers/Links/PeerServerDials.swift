@@ -4,6 +4,9 @@
 //
 // A name is looked up anew each time, since it may have moved. After a failure the next of its
 // addresses is the first: one that swallows everything must not hide the others.
+//
+// If the lookup fails or is slow, the server dials the name's last good addresses. Kubernetes may
+// have given such an address to another pod, so only the name's own node is accepted there.
 
 internal import EventLoop
 internal import Suppression
@@ -12,35 +15,60 @@ extension PeerServer {
     /// Dials a target, unless it is linked another way.
     func begin(_ index: Int) {
         let target = targets[index]
-        let isNamed = !isNumericHost(target.host)
+        let found: [String]? = targets[index].resolved.take()
         // Our own name may stand in a list that is the same on all nodes.
-        guard !target.isOurs, !isNamed || target.address != identity.address,
+        guard !target.isOurs, target.name == nil || target.address != identity.address,
             !isSatisfied(target), byID.count < options.links
         else { return }
-        let dial = PeerDial(self, target, deadline: after(options.handshakeMilliseconds))
+        let dial = PeerDial(self, target)
         counters.dialed += 1
         targets[index].dial = dial
-        guard isNamed else {
-            dial.hosts = [target.host]
-            return connect(dial)
-        }
-        do {
-            dial.lookup = try Lookup(on: loop, host: target.host) { [self] found in
-                looked(dial, found, turn: target.failures)
-            }
-        } catch { failed(dial, .failed(code: error.code)) }
+        targets[index].isFallback = false
+        guard let name: PeerName = target.name else { return connect(dial, to: [target.host]) }
+        if let found { return connect(dial, to: found.rotated(by: target.failures)) }
+        lookUp(name)
+        fallBackIfDue(index)
     }
 
-    private func looked(_ dial: PeerDial, _ found: Result<[String], LoopError>, turn: Int) {
-        dial.lookup = nil
-        switch found {
-        case .success(let hosts):
-            let first = turn % hosts.count
-            dial.hosts = Array(hosts[first...] + hosts[..<first])
-            dial.deadline = after(options.handshakeMilliseconds)
-            connect(dial)
-        case .failure: failed(dial, .nameUnknown)
+    /// Gives a dial the last good addresses, if its lookup has failed or is slow.
+    func fallBackIfDue(_ index: Int) {
+        guard let dial = targets[index].dial, dial.host == nil, let name = targets[index].name,
+            name.failure != nil
+                || name.hasWaited(milliseconds: Limits.lookupPatienceMilliseconds, now: now)
+        else { return }
+        let hosts: [String] = name.nextFallbacks()
+        if !hosts.isEmpty {
+            targets[index].isFallback = true
+            connect(dial, to: hosts)
+        } else if name.lookup == nil {
+            failed(dial, .nameUnknown)
         }
+    }
+
+    /// Uses the result of a lookup, however late it is.
+    func resolved(_ index: Int, to hosts: [String]) {
+        let target: PeerTarget = targets[index]
+        guard !isSatisfied(target) else { return }
+        if let dial: PeerDial = target.dial, dial.host == nil {
+            return connect(dial, to: hosts.rotated(by: target.failures))
+        }
+        targets[index].resolved = hosts
+        guard target.isFallback, let dial: PeerDial = targets[index].dial.take() else { return }
+        dial.close()
+        begin(index)
+    }
+
+    /// Whether this node may answer a dial; at a last good address, only the name's own node may.
+    func expects(_ peer: PeerIdentity, on link: PeerLinkID) -> Bool {
+        guard let target = targets.first(where: { $0.link == link }), target.isFallback
+        else { return true }
+        return target.name?.belongs(to: peer.node) == true || peer.address == target.address
+    }
+
+    private func connect(_ dial: PeerDial, to hosts: [String]) {
+        dial.hosts = hosts
+        dial.deadline = after(options.handshakeMilliseconds)
+        connect(dial)
     }
 
     /// Dials the next address, or gives up.
@@ -48,6 +76,7 @@ extension PeerServer {
         var end = PeerEnd.closedHere
         while !dial.hosts.isEmpty {
             let host = dial.hosts.removeFirst()
+            dial.host = host
             do {
                 return dial.stream = try Stream.connect(
                     on: loop,
@@ -61,7 +90,7 @@ extension PeerServer {
     }
 
     /// The life that answered here last is linked, or somebody linked says to be at this address.
-    private func isSatisfied(_ target: PeerTarget) -> Bool {
+    func isSatisfied(_ target: PeerTarget) -> Bool {
         if let peer = target.peer, pairs.isLinked(peer) { return true }
         return byID.values.contains { $0.isLinked && $0.peer?.address == target.address }
     }
@@ -81,6 +110,7 @@ extension PeerServer {
         dial.stream = nil
         targets[index].dial = nil
         targets[index].link = link.id
+        targets[index].linkHost = dial.host
         byID[link.id] = link
     }
 
@@ -88,6 +118,8 @@ extension PeerServer {
         guard let index = targets.firstIndex(where: { $0.dial === dial }) else { return }
         if why != .closedHere, !dial.hosts.isEmpty { return connect(dial) }
         targets[index].ended(now: now, lived: 0, random: jitter.next())
+        // A refusal at an old address says nothing about the node, which may have moved.
+        if targets[index].isFallback { return note(failure: dial.address, .nameUnknown) }
         note(failure: dial.address, why == .closedHere ? .handshakeTime : why)
     }
 

@@ -63,8 +63,9 @@ extension PeerServer {
         counters.linked += 1
         admit(link)
         if let index = targets.firstIndex(where: { $0.link == link.id }) {
-            targets[index].peer = peer.origin
+            targets[index].answered(by: peer.origin)
         }
+        if link.dialed == nil { noteInbound(link, of: peer) }
         showKeys()
         service.linked(link.id, peer)
     }
@@ -120,8 +121,8 @@ extension PeerServer {
             targets[index].ended(now: now, lived: lived, random: jitter.next())
             // A name may lead to somebody else the next time.
             targets[index].isOurs = fate == .ourselves && isNumericHost(targets[index].host)
-            if fate == .duplicate || fate == .farewell(.duplicate) {
-                targets[index].peer = link.peer?.origin
+            if fate == .duplicate || fate == .farewell(.duplicate), let peer = link.peer {
+                targets[index].answered(by: peer.origin)
             }
         }
         if link.hasStreamEnded { byID[link.id] = nil }

@@ -13,6 +13,14 @@ internal import Suppression
 struct PeerTarget {
     let host: String
     let port: Int
+    /// Nil if the host is an IP address.
+    var name: PeerName?
+    /// The result of a lookup that no dial has used yet.
+    var resolved: [String]?
+    /// The latest dial went to last good addresses, without the result of a lookup.
+    var isFallback: Bool = false
+    /// The IP address at which the latest dial connected.
+    var linkHost: String?
     /// Dials since the last link that lasted.
     var failures = 0
     /// The position among the server's keys of the one that the first dial uses.
@@ -33,6 +41,13 @@ struct PeerTarget {
 
     static func address(_ host: String, _ port: Int) -> [UInt8] {
         Array(addressText(host, port).utf8)
+    }
+
+    /// Notes who has answered the latest dial.
+    mutating func answered(by origin: Origin) {
+        peer = origin
+        resolved = nil
+        if let linkHost { name?.noteAnswer(of: origin.node, at: linkHost) }
     }
 
     /// Notes an attempt or a link that ended.
@@ -64,24 +79,22 @@ final class PeerDial: StreamOwner {
     let address: [UInt8]
     let port: Int
     /// When a connection must have come about; a look-up has the resolver's own bounds.
-    var deadline: UInt64
-    var lookup: Lookup?
+    var deadline: UInt64 = .max
+    /// The IP address that is being dialed; nil while the dial waits for a lookup.
+    var host: String?
     var stream: Stream?
     /// Literals that are still to be tried.
     var hosts: [String] = []
     private let server: PeerServer
 
-    init(_ server: PeerServer, _ target: PeerTarget, deadline: UInt64) {
+    init(_ server: PeerServer, _ target: PeerTarget) {
         self.server = server
         address = target.address
         port = target.port
-        self.deadline = deadline
     }
 
     /// Nobody waits for it any more.
     func close() {
-        lookup?.cancel()
-        lookup = nil
         hosts = []
         stream?.close()
     }

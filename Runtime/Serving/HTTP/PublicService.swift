@@ -54,7 +54,7 @@ final class PublicService: HTTPService {
         imports = ImportService(worker: worker, writes: writes, jobs: jobs)
         functions = FunctionService(worker: worker, writes: writes, jobs: jobs)
         feed = FeedService(worker: worker)
-        challenges = worker.config.acmeFolder.map(ChallengeService.init)
+        challenges = worker.config.acmeFolder.map { ChallengeService(folder: $0, loop: loop) }
         optOuts = OptOutRoute(worker: worker, writes: writes)
         preferences = PreferenceRoutes(worker: worker, writes: writes, records: records)
         addresses = AddressRoutes(worker: worker, jobs: jobs)

@@ -39,6 +39,8 @@ final class ServingLoop: Turn {
     /// The generation of `live` that the servers have.
     private var configGeneration: Int = 0
     private var httpServer: HTTPServer?
+    /// The service of the ACME listener, if that is on.
+    private var challenges: ChallengeService?
     private var sweeper: EventLoop.Timer?
     private var cacheTimer: EventLoop.Timer?
     /// Wakes an idle loop for the next slice of shadows.
@@ -151,6 +153,7 @@ final class ServingLoop: Turn {
             let server = try HTTPServer(loop: loop, service: http, options: options)
             httpServer = server
             worker.http = server
+            http.challenges?.server = server
             return server
         case .resp:
             var options = RESPOptions()
@@ -175,11 +178,15 @@ final class ServingLoop: Turn {
             return server
         case .milter: return try MilterServer(loop: loop, service: http.checks, bounds: bounds)
         case .acme:
-            guard let service = http.challenges else { preconditionFailure("it needs acme_dir") }
+            guard let folder = worker.config.acmeFolder else { preconditionFailure("no acme_dir") }
+            let service: ChallengeService = ChallengeService(folder: folder, loop: loop)
             var options = HTTPOptions()
             options.bounds = bounds
             options.idleMilliseconds = options.headMilliseconds
-            return try HTTPServer(loop: loop, service: service, options: options)
+            let server = try HTTPServer(loop: loop, service: service, options: options)
+            service.server = server
+            challenges = service
+            return server
         }
     }
 
@@ -353,6 +360,8 @@ final class ServingLoop: Turn {
         closeServers()
         sweeper?.close()
         http.imports.close()
+        http.challenges?.close()
+        challenges?.close()
         cacheTimer?.close()
         shadowTimer?.close()
         door.mailbox.close()
@@ -374,6 +383,8 @@ final class ServingLoop: Turn {
         http.reviewRunningRequests()
         http.jobs.refuseOverdue(now: running)
         relayed.jobs.refuseOverdue(now: running)
+        http.challenges?.refuseOverdue(now: running)
+        challenges?.refuseOverdue(now: running)
         if lastTurnNanos > 0 {
             let due = lastTurnNanos + Limits.overdueSweepMillis * 1_000_000
             door.metrics.loopLag.record(nanoseconds: now - min(now, due))

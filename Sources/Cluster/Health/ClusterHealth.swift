@@ -23,6 +23,8 @@ public struct ClusterHealth: Sendable {
         public var hasConfirmed: Bool = false
         /// Nil before the upgrade is finalized, and without a connection.
         public var report: HealthReport?
+        /// The name of the judging node, if it cannot resolve this node's host name.
+        public var unresolvedOn: String?
 
         /// Describes a connected node without a report.
         public init(id: NodeID, name: String, state: MemberState) {
@@ -44,6 +46,12 @@ public struct ClusterHealth: Sendable {
         living = voters.slots.map { slot in
             members.first { $0.id == slot.node && $0.state == .alive }
         }
+    }
+
+    /// The next step for a node that cannot resolve the host names of its peers.
+    public static func dnsStep(on name: String) -> String {
+        "check DNS on \(name), and keep the nodes running, because they remember addresses only "
+            + "in memory"
     }
 
     /// All findings, and the number of failures that the cluster still tolerates.
@@ -94,7 +102,11 @@ public struct ClusterHealth: Sendable {
             let isNameShared: Bool = members.contains { $0.name == name && $0.id != member.id }
             let target: String = isNameShared ? hexText(member.id.raw) : name
             let problem: String = "\(name) is \(member.state.name) (it does not respond)"
-            let start: String = "run `systemctl restart quell` on \(name)"
+            let dns: String? = member.unresolvedOn.map {
+                "its host name does not resolve: \(ClusterHealth.dnsStep(on: $0)); if \(name) has "
+                    + "stopped, start it"
+            }
+            let start: String = dns ?? "run `systemctl restart quell` on \(name)"
             guard isVoter else {
                 let next: String = "\(start), or `quell evict \(target)` if it is gone for good"
                 return one(.warning, "node_down", problem, next)
@@ -102,7 +114,7 @@ public struct ClusterHealth: Sendable {
             let next: String =
                 "\(start); if it stays down, `quell doctor` on that machine names the cause; "
                 + "also check `journalctl -u quell` and its peer port"
-            return one(.bad, "node_down", "voter " + problem, next)
+            return one(.bad, "node_down", "voter " + problem, dns ?? next)
         }
         if let report = member.report { return report.findings }
         let next: String =
@@ -158,7 +170,11 @@ public struct ClusterHealth: Sendable {
             for other in running where one < other && isCut(one, other) {
                 let (first, second) = (name(inSlot: one), name(inSlot: other))
                 let problem: String = "voters \(first) and \(second) are not connected"
-                let next: String = "allow TCP between the addresses that `quell members` lists"
+                let resolver: String? = [one, other].compactMap { living[$0] }
+                    .first { $0.report?.findings.contains { $0.cause == "dns" } == true }?.name
+                let next: String =
+                    (resolver.map { ClusterHealth.dnsStep(on: $0) + "; also " } ?? "")
+                    + "allow TCP between the addresses that `quell members` lists"
                 found.append(HealthFinding(.bad, "voters_apart", node: first, problem, next: next))
             }
         }

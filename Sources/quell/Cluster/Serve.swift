@@ -300,11 +300,14 @@ struct Serve: ParsableCommand {
         do {
             try Node.run(config)
         } catch {
-            switch error {
-            case .configuration(let line): throw Failure(.configuration, line)
-            case .passing(let line): throw Failure(.passing, line)
-            case .broken(let line): throw Failure(.internal, line)
-            }
+            let failure: Failure =
+                switch error {
+                case .configuration(let line): Failure(.configuration, line)
+                case .passing(let line): Failure(.passing, line)
+                case .broken(let line): Failure(.internal, line)
+                }
+            Crash.exitSoon(code: failure.code.rawValue)
+            throw failure
         }
     }
 
