@@ -50,6 +50,7 @@ import FunctionKit
         mayShare = version.spec.isolation != .strict
         calls = version.module.engine.ticker.watch()
         linkage = try Linkage(version.module, version.spec, version.log, tables: version.tables)
+        linkage.host.script = version.script
         unsafe values = .allocate(capacity: 2)
         unsafe values.initialize(repeating: wasmtime_val_raw_t(), count: 2)
     }

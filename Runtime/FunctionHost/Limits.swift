@@ -113,6 +113,8 @@ enum Limits {
     static let differencesCount: Int = 8
     /// Bytes of one line of a function's log.
     static let logLineBytes = 256
+    /// The same after the node has added a script's files and lines: room for two of the longest.
+    static let placedLogLineBytes: Int = 4 * logLineBytes
     /// Answers of a resident instance after which it is made afresh, should something leak.
     static let residentCallsCount = 100_000
     /// Functions deployed beside the two of every node; each version may keep an instance a loop.

@@ -41,6 +41,8 @@ import Glibc
     var places: [Int] = []
     /// Off while a version's own requests are asked: nobody sent those.
     var keepsLines = true
+    /// The script that runs, which names the positions in its log lines.
+    var script: Script?
 
     init(_ log: LogRing, tables: [LookupTable] = []) {
         self.log = log
@@ -115,10 +117,11 @@ import Glibc
         guard Int(count) <= call.logBytesLeft else { return (nil, -4) }
         call.logBytesLeft -= Int(count)
         guard keepsLines else { return (nil, 0) }
-        unsafe log.append(
-            level,
-            UnsafeBufferPointer(start: base + Int(pointer), count: Int(count))
-        )
+        let text = unsafe UnsafeBufferPointer(start: base + Int(pointer), count: Int(count))
+        let line: [UInt8] = unsafe Array(text.prefix(Limits.logLineBytes))
+        let memory = unsafe UnsafeBufferPointer(start: base, count: call.bytesCount)
+        let placed: [UInt8]? = unsafe script?.logLine(line, memory: memory)
+        log.append(level, placed ?? line, most: Limits.placedLogLineBytes)
         return (nil, 0)
     }
 }

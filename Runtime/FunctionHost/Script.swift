@@ -58,6 +58,19 @@ struct Script: Sendable {
         ScriptException(instance.bytes(at: reportAddress, most: Limits.scriptReportBytes), lines)
     }
 
+    /// A line that the script logs, with the author's files and lines. While the engine logs an
+    /// error, its report holds that error's frames, and is otherwise empty.
+    func logLine(_ text: [UInt8], memory: UnsafeBufferPointer<UInt8>) -> [UInt8] {
+        var report: [UInt8] = []
+        for at in reportAddress..<reportAddress + Limits.scriptReportBytes {
+            guard at >= 0, at < memory.count, unsafe memory[at] != 0 else { break }
+            unsafe report.append(memory[at])
+        }
+        let frames: [Substring] = String(decoding: report, as: UTF8.self).split(separator: "\n")
+        return lines.replacingPositions(in: text, isCut: text.count >= Limits.logLineBytes)
+            + Array(lines.place(ofFrames: frames[...]).utf8)
+    }
+
     /// The results of the calls that load a script.
     private struct Loaded {
         var memory: [UInt8] = []

@@ -30,16 +30,7 @@ struct ScriptException {
         .map { Substring(decoding: $0, as: UTF8.self) }
         let name = parts.first ?? ""
         let message = parts.dropFirst().first ?? ""
-        let positions = parts.dropFirst(2).lazy.compactMap { frame -> String? in
-            let numbers = frame.split(separator: "<bundle>:").dropFirst().last?
-                .split { !$0.isNumber }.compactMap { UInt32($0) }
-            guard let line = numbers?.first else { return nil }
-            return lines.position(line: line, column: numbers?.dropFirst().first ?? 1)
-        }
-        var place: String = positions.first.map { " at \($0)" } ?? ""
-        // A position without a colon is in code that the bundler added.
-        let own: String? = positions.first { $0.contains(":") && !$0.contains("node_modules/") }
-        if let own, own != positions.first { place += ", called from \(own)" }
+        let place: String = lines.place(ofFrames: parts.dropFirst(2))
         switch (name, message) {
         case ("InternalError", "out of memory"):
             failure = .trap

@@ -74,6 +74,49 @@ package struct SourceLines: Codable, Sendable {
         return "\(files[row[2]].suffix(Limits.smokeNameBytes)):\(sourceLine &+ line &- row[0])"
     }
 
+    /// Such as ` at src/index.ts:12`, for a stack's frames, innermost first; empty if none has a
+    /// position. After a position in a package, it also names the author's call.
+    func place(ofFrames frames: ArraySlice<Substring>) -> String {
+        var first: String?
+        for frame in frames {
+            let numbers = frame.split(separator: "<bundle>:").dropFirst().last?
+                .split { !$0.isNumber }.compactMap { UInt32($0) }
+            guard let line = numbers?.first else { continue }
+            let found: String = position(line: line, column: numbers?.dropFirst().first ?? 1)
+            // A position without a colon is in code that the bundler added.
+            if found.contains(":"), !found.contains("node_modules/") {
+                return first.map { " at \($0), called from \(found)" } ?? " at \(found)"
+            }
+            first = first ?? found
+        }
+        return first.map { " at \($0)" } ?? ""
+    }
+
+    /// The text with a file and line in place of each `<bundle>:LINE:COLUMN`. If the text `isCut`,
+    /// a position at its end may lack digits, and stays.
+    func replacingPositions(in text: [UInt8], isCut: Bool) -> [UInt8] {
+        let name: [UInt8] = Array("<bundle>".utf8)
+        var rest: ArraySlice<UInt8> = text[...]
+        var result: [UInt8] = []
+        func number() -> UInt32? {
+            guard rest.first == UInt8(ascii: ":") else { return nil }
+            let digits: ArraySlice<UInt8> = rest.dropFirst().prefix { (0x30...0x39).contains($0) }
+            rest = rest.dropFirst(1 + digits.count)
+            return UInt32(String(decoding: digits, as: UTF8.self))
+        }
+        while let start = rest.firstIndex(of: name[0]) {
+            result += rest[..<start]
+            let isName: Bool = text[start...].starts(with: name)
+            rest = text[(start + (isName ? name.count : 1))...]
+            if isName, let line = number(), let column = number(), !(isCut && rest.isEmpty) {
+                result += position(line: line, column: column).utf8
+            } else {
+                result += text[start..<rest.startIndex]
+            }
+        }
+        return result + rest
+    }
+
     /// The position of the end of `start`, which is the beginning of a bundle.
     package func position(after start: ArraySlice<UInt8>) -> String {
         let lastLine: ArraySlice<UInt8> = start[(start.lastIndex(of: 0x0a) ?? start.startIndex)...]

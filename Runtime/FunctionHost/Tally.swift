@@ -228,10 +228,10 @@ public final class LogRing: Sendable {
     init() {}
 
     /// Keeps a line; control characters are shown, not written, and it is cut to its bound.
-    func append(_ level: Int32, _ bytes: some Collection<UInt8>) {
+    func append(_ level: Int32, _ bytes: some Collection<UInt8>, most: Int = Limits.logLineBytes) {
         let words = ["debug", "note", "warning", "error"]
         let word = words.indices.contains(Int(level)) ? words[Int(level)] : "\(level)"
-        let line = "\(word) \(LogRing.shown(bytes.prefix(Limits.logLineBytes)))"
+        let line = "\(word) \(LogRing.shown(bytes.prefix(most)))"
         kept.withLock { $0.add(line) }
     }
 

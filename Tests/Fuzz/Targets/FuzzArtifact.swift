@@ -71,6 +71,10 @@ enum FuzzArtifact {
         for line: UInt32 in [0, 1, .max] where lines.position(line: line, column: line).isEmpty {
             return "a position has no name"
         }
+        let logged: [UInt8] = lines.replacingPositions(in: bytes, isCut: false)
+        if logged != bytes, !String(decoding: bytes, as: UTF8.self).contains("bundle") {
+            return "a log line without a position is changed"
+        }
         let summary = ScriptException(bytes, SourceLines(files: [])).summary
         return summary.contains("@") ? "a report's text is in its summary" : nil
     }
