@@ -19,7 +19,7 @@ cd "$(dirname "$0")/.."
 
 seconds=${1:-60}
 targets=(resp http token link form csv ndjson qfn address mail peer register member log cache state
-    sheet hashes evidence webhook milter table h11)
+    sheet hashes evidence webhook milter table h11 scripts)
 [[ $# -ge 2 ]] && targets=("$2")
 scratch=.build-fuzz
 built=$scratch/release
@@ -97,6 +97,15 @@ explore() {
     return $((status != 0))
 }
 
+# The JavaScript engine's parsers run in its sandbox, and need no instrumented modules.
+fuzz_scripts() {
+    Scripts/javascript.sh && /usr/bin/python3 Tests/Support/engine_fuzz.py "$seconds"
+}
+if [[ ${2-} == scripts ]]; then
+    fuzz_scripts
+    exit
+fi
+
 build
 if [[ $# -ge 3 ]]; then
     if [[ $2 == h11 ]]; then
@@ -110,6 +119,8 @@ for target in "${targets[@]}"; do
     if [[ $target == h11 ]]; then
         /usr/bin/python3 Scripts/fuzz_h11.py "$program" "$seconds" \
             Tests/Fuzz/Seeds/http "$scratch/corpus/http" || found=1
+    elif [[ $target == scripts ]]; then
+        fuzz_scripts || found=1
     else
         explore "$target" || found=1
     fi

@@ -123,20 +123,24 @@ if [[ ! -d $objects ]]; then
     mv "$work/objects" "$objects"
 fi
 
-for name in globals library crypto testing; do
+sizes=()
+for name in globals library crypto testing warm_up; do
     esbuild $own/library/$name.ts --bundle --format=esm --target=es2021 --minify-whitespace \
         --minify-syntax --log-level=warning "--outfile=$work/$name.js"
+    sizes+=("-D${name^^}_BYTES=$(wc -c <"$work/$name.js")")
 done
 sed -n '/"""/,/"""/{/"""/d;/^$/d;s/^ *//;p}' Sources/FunctionKit/ZoneTable.swift |
     sed -e ':join' -e '/\\$/{N;s/\\\n//;b join' -e '}' | split -l 1 -d -a 1 - "$work/zones"
-for name in engine check natives platform tables; do
+mkdir "$work/own"
+for file in "$own"/*.c; do
     "$bin/clang" "${flags[@]}" -std=gnu23 -Wall ${QUELL_STRICT:+-Werror} -isystem "$work" \
-        "--embed-dir=$work" -DSTACK_BYTES=$stack_bytes -c $own/$name.c -o "$work/$name.o"
+        "--embed-dir=$work" -DSTACK_BYTES=$stack_bytes "${sizes[@]}" \
+        -c "$file" -o "$work/own/${file##*/}.o"
 done
 # The stack comes first, so that an overflow traps.
 "$bin/wasm-ld" --no-entry --gc-sections --strip-all --stack-first -z stack-size=$stack_bytes \
-    --max-memory=$((256 * 65536)) --export-memory "$work"/{engine,check,natives,platform}.o \
-    "$work/tables.o" "$objects"/*.o "$libc" "$builtins" -o "$work/engine.wasm"
+    --max-memory=$((256 * 65536)) --export-memory "$work"/own/*.o \
+    "$objects"/*.o "$libc" "$builtins" -o "$work/engine.wasm"
 if grep -aq wasi_snapshot "$work/engine.wasm"; then
     fail "this wasi-libc needs a WASI call that $own/platform.c does not stub"
 fi

@@ -16,19 +16,22 @@
 /* Stack that stays free for C code between two of QuickJS's checks. The linker's is STACK_BYTES. */
 enum { STACK_RESERVE_BYTES = 16384 };
 
-/* Writable, so that loading can wipe them from the image. */
-static char globals_source[] = {
+/* Writable: a source becomes part of the heap as soon as it is compiled or known to be unused.
+ * `quell_load` relies on this order. */
+static struct {
+    char globals[GLOBALS_BYTES + 1], testing[TESTING_BYTES + 1], crypto[CRYPTO_BYTES + 1];
+    char warm_up[WARM_UP_BYTES + 1], library[LIBRARY_BYTES + 1];
+} sources = {{
 #embed "globals.js"
-    , 0};
-static char library_source[] = {
-#embed "library.js"
-    , 0};
-static char crypto_source[] = {
-#embed "crypto.js"
-    , 0};
-static char testing_source[] = {
+}, {
 #embed "testing.js"
-    , 0};
+}, {
+#embed "crypto.js"
+}, {
+#embed "warm_up.js"
+}, {
+#embed "library.js"
+}};
 
 extern uint8_t __heap_base;
 Call call;
@@ -47,7 +50,7 @@ typedef struct Rejection {
 static Rejection *unhandled;
 static int unhandled_count;
 /* The exception's name, its message on one line, and its stack. */
-static char report[1024];
+char report[1024];
 static struct {
     uint8_t *request;
     uint32_t request_capacity;
@@ -123,9 +126,10 @@ static void add_to_report(JSValue value, int most) {
 }
 
 /* Appends each position of a stack once, so that a package's frames leave room for its caller's. */
-static void add_frames(JSValue stack) {
+void add_frames(JSValueConst stack) {
     static const char file[] = "<bundle>:";
-    const char *at = JS_IsException(stack) ? NULL : JS_ToCString(context, stack);
+    TEXT text = JS_IsException(stack) ? (Text){context} : text_of(context, stack);
+    const char *at = (const char *)text.bytes;
     char *frames = report + strlen(report), frame[32];
     while (at && (at = strstr(at, file))) {
         at += sizeof file - 1;
@@ -186,36 +190,58 @@ static bool needs_library(void) {
 static int test_flags;
 int EXPORT(quell_test_flags)(int flags) { return test_flags = flags; }
 
-static JSValue load(int kind, bool has_crypto) {
+/* Evaluates a part of the library, which takes `natives` from a global and deletes that. */
+static JSValue load_part(const char *text, const char *name, JSValueConst natives) {
     JSValue global = JS_GetGlobalObject(context);
-    /* The library takes this object, deletes the global, and adds its entry points. */
-    JSValue natives = make_natives(context);
+    JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
+    JS_FreeValue(context, global);
+    return evaluate(compile(text, strlen(text), name, JS_STRIP_DEBUG));
+}
+
+/* Runs library/warm_up.ts as a script, because QuickJS never frees the code of a module. */
+static JSValue warm_up(void) {
+    const char *text = sources.warm_up;
+    JSValue samples = JS_Eval(context, text, strlen(text), "quell", JS_EVAL_TYPE_GLOBAL);
+    return settled(context, samples);
+}
+
+/* Evaluates the library, and then lends the sources from `start` to `end`. */
+static JSValue load_library(int kind, bool has_library, bool has_crypto, char *start, char *end) {
+    prepare_values(context);
+    /* The library adds its entry points to this object. */
+    JSValue natives = make_natives(context, has_library);
     static const char marker[] = "\n//# strictMessage";
     bool is_strict = memmem(source, source_bytes, marker, sizeof marker - 1);
     JS_SetPropertyStr(context, natives, "strictMessage", JS_NewBool(context, is_strict));
-    JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
-    const char *library = kind != CHECK || needs_library() ? library_source : globals_source;
-    JSValue exports = evaluate(compile(library, strlen(library), "quell", JS_STRIP_DEBUG));
-    if (JS_IsException(exports)) return exports;
+    JSValue done = load_part(has_library ? sources.library : sources.globals, "quell", natives);
     /* Only on request: an older script may take any `crypto` for the complete standard. */
-    if (has_crypto) {
-        size_t count = sizeof crypto_source - 1;
-        JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
-        exports = evaluate(compile(crypto_source, count, "quell:crypto", JS_STRIP_DEBUG));
-        if (JS_IsException(exports)) return exports;
+    if (has_crypto && !JS_IsException(done)) {
+        done = load_part(sources.crypto, "quell:crypto", natives);
     }
-    if (kind == TEST) {
-        size_t count = sizeof testing_source - 1;
+    if (kind == TEST && !JS_IsException(done)) {
         JS_SetPropertyStr(context, natives, "testFlags", JS_NewInt32(context, test_flags));
-        JS_SetPropertyStr(context, global, "quellNatives", JS_DupValue(context, natives));
-        exports = evaluate(compile(testing_source, count, "quell:test", JS_STRIP_DEBUG));
-        if (JS_IsException(exports)) return exports;
+        done = load_part(sources.testing, "quell:test", natives);
     }
+    if (JS_IsException(done)) return done;
+    JSValue samples = kind == HTTP || kind == LINK ? warm_up() : JS_UNDEFINED;
+    if (JS_IsException(samples)) return samples;
+    lend_to_heap(start, end - start);
+    for (int at = 0; at < list_length(context, samples); at++) {
+        keep_shapes(context, element(context, samples, at));
+    }
+    if (!JS_IsUndefined(samples)) keep_model_shapes(context);
+    JS_FreeValue(context, samples);
+    make_methods(context, source, source_bytes);
+    return natives;
+}
+
+static JSValue load_script(int kind, JSValueConst natives) {
+    if (JS_IsException(natives)) return natives;
     source[source_bytes] = 0;
     JSValue module = compile(source, source_bytes, "<bundle>", JS_STRIP_SOURCE);
     explicit_bzero(source, source_bytes);
     free(source);
-    exports = evaluate(module);
+    JSValue exports = evaluate(module);
     if (JS_IsException(exports)) return exports;
     JSValue handlers = JS_GetPropertyStr(context, exports, "default");
     JSValue arguments[] = {handlers, JS_NewInt32(context, kind)};
@@ -229,6 +255,16 @@ static JSValue load(int kind, bool has_crypto) {
 
 int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes, int has_crypto) {
     wipes_freed_memory = true;
+    /* Unused sources are at one end, and are lent at once. The others remain from start to end. */
+    bool has_library = kind != CHECK || needs_library();
+    char *first = (char *)&sources, *last = first + sizeof sources, *start = first, *end = last;
+    if (has_library) {
+        start = kind == TEST ? sources.testing : has_crypto ? sources.crypto : sources.warm_up;
+        lend_to_heap(first, start - first);
+    } else {
+        end = has_crypto ? sources.warm_up : sources.testing;
+        lend_to_heap(end, last - end);
+    }
     runtime = JS_NewRuntime2(&allocator, NULL);
     if (runtime) {
         JS_SetMaxStackSize(runtime, STACK_BYTES - STACK_RESERVE_BYTES);
@@ -240,17 +276,14 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes, int has_crypto) 
         strcpy(report, "InternalError\nout of memory\n");
         return THREW;
     }
-    if (JS_IsException(load(kind, has_crypto)) || call.ran_out_of_memory) return threw();
+    JSValue natives = load_library(kind, has_library, has_crypto, start, end);
+    if (JS_IsException(load_script(kind, natives)) || call.ran_out_of_memory) return threw();
     JS_RunGC(runtime);
     wipes_freed_memory = false;
     may_log = logs;
     /* Collect cycles when half of the free heap is used. */
     size_t reserved = (size_t)&__heap_base + buffers.request_capacity + buffers.response_capacity;
-    collection_threshold = (heap_used() + memory_bytes - reserved) / 2;
-    explicit_bzero(globals_source, sizeof globals_source);
-    explicit_bzero(library_source, sizeof library_source);
-    explicit_bzero(crypto_source, sizeof crypto_source);
-    explicit_bzero(testing_source, sizeof testing_source);
+    collection_threshold = (heap_used() + memory_bytes - reserved + sizeof sources) / 2;
     /* The stack comes first in memory and grows down; wipe what lies below this frame. */
     volatile char *frame = __builtin_frame_address(0);
     for (volatile char *byte = (char *)16; byte < frame - 256; byte++) *byte = 0;
@@ -258,28 +291,39 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes, int has_crypto) 
 }
 
 static int answer_request(void) {
-    JSValue request = JS_NewArrayBufferCopy(context, call.request, call.request_bytes);
-    if (JS_IsException(request)) return THREW;
-    JSValue encode = settled(context, JS_Call(context, dispatch, JS_UNDEFINED, 1, &request));
-    JS_FreeValue(context, request);
-    if (JS_IsException(encode)) return THREW;
+    JSValue begun = JS_Call(context, dispatch, JS_UNDEFINED, 0, NULL);
+    if (JS_IsException(begun)) {
+        /* The jobs that the handler has started still run, and may log. */
+        JSValue error = JS_GetException(context);
+        settled(context, JS_UNDEFINED);
+        JS_Throw(context, error);
+        return THREW;
+    }
+    JSValue value = settled(context, JS_DupValue(context, element(context, begun, 0)));
+    if (JS_IsException(value)) return THREW;
     /* Only now have all jobs run, including those that the handler did not await. */
-    JSValue capacity = JS_NewInt32(context, (int32_t)buffers.response_capacity);
-    JSValue response = settled(context, JS_Call(context, encode, JS_UNDEFINED, 1, &capacity));
-    JS_FreeValue(context, encode);
-    if (JS_IsException(response)) return THREW;
+    call.response_bytes = RESPONSE_HEADER_BYTES;
+    JSValueConst write = element(context, begun, 1);
+    JSValue result = settled(context, JS_Call(context, write, JS_UNDEFINED, 1, &value));
+    JS_FreeValue(context, value);
+    JS_FreeValue(context, begun);
+    if (JS_IsException(result)) return THREW;
+    /* A test returns all of its bytes instead. */
     size_t count;
-    const uint8_t *bytes = JS_GetArrayBuffer(context, &count, response);
-    if (!bytes) return THREW;
-    if (count > buffers.response_capacity) return TOO_LARGE;
-    memcpy(buffers.response, bytes, count);
-    JS_FreeValue(context, response);
-    return count;
+    const uint8_t *bytes = plain_bytes(context, result, &count);
+    if (bytes) {
+        call.response_bytes = 0;
+        put_bytes(bytes, count);
+    }
+    JS_FreeValue(context, result);
+    return call.response_bytes > call.response_capacity ? TOO_LARGE : call.response_bytes;
 }
 
 int EXPORT(quell_handle)(int kind, uint32_t length) {
     if (length < HEADER_BYTES || length > buffers.request_capacity) return UNREADABLE;
-    call = (Call){buffers.request, length, little_endian(buffers.request + 8, 8), 0, may_log};
+    call = (Call){
+        buffers.request, length, little_endian(buffers.request + 8, 8), .may_log = may_log,
+        .response = buffers.response, .response_capacity = buffers.response_capacity};
     /* After a collection QuickJS raises the threshold, possibly beyond `memory_pages`. */
     JS_SetGCThreshold(runtime, collection_threshold);
     int result = kind == CHECK ? answer_checks(context, buffers.response, buffers.response_capacity)

@@ -46,12 +46,51 @@ static Spare **spares_for(size_t bytes) {
     return &spares[(bytes + sizeof(size_t) - 1) / SIZE_STEP];
 }
 
+/* Static memory that has become free. Small blocks are cut from it first, each behind a word with
+ * its size. They must never reach `free` or `realloc`, so freed ones wait in lists of their own. */
+enum { LENT_SIZE_COUNT = 16 };
+static struct {
+    uintptr_t start, bytes;
+    /* What is left of the last piece. */
+    uintptr_t next, end;
+    void *freed[LENT_SIZE_COUNT];
+} lent;
+
+void lend_to_heap(char *start, size_t bytes) {
+    explicit_bzero(start, bytes);
+    lent.next = ((uintptr_t)start + sizeof(size_t) + SIZE_STEP - 1) & -SIZE_STEP;
+    lent.end = (uintptr_t)start + bytes;
+    uintptr_t highest = lent.start + lent.bytes > lent.end ? lent.start + lent.bytes : lent.end;
+    if (lent.bytes == 0 || (uintptr_t)start < lent.start) lent.start = (uintptr_t)start;
+    lent.bytes = highest - lent.start;
+}
+
+static bool is_lent(const void *block) { return (uintptr_t)block - lent.start < lent.bytes; }
+
+static size_t usable(const void *block) {
+    return is_lent(block) ? ((const size_t *)block)[-1] : malloc_usable_size((void *)block);
+}
+
+static void *lent_block(size_t bytes) {
+    if (bytes > LENT_SIZE_COUNT * SIZE_STEP - sizeof(size_t)) return NULL;
+    size_t class = (bytes + sizeof(size_t) - 1) / SIZE_STEP, size = (class + 1) * SIZE_STEP;
+    void **block = lent.freed[class];
+    if (block) {
+        lent.freed[class] = *block;
+    } else if (lent.next + size <= lent.end) {
+        block = (void **)lent.next;
+        lent.next += size;
+        ((size_t *)block)[-1] = size - sizeof(size_t);
+    }
+    return block;
+}
+
 static void *counted(JSMallocState *state, void *block) {
     if (!block) {
         call.ran_out_of_memory = true;
         return NULL;
     }
-    size_t bytes = malloc_usable_size(block);
+    size_t bytes = usable(block);
     state->malloc_count++;
     state->malloc_size += bytes + sizeof(size_t);
     if ((uintptr_t)block + bytes > heap_peak) heap_peak = (uintptr_t)block + bytes;
@@ -60,6 +99,8 @@ static void *counted(JSMallocState *state, void *block) {
 
 static void *allocate(JSMallocState *state, size_t bytes) {
     accounts = state;
+    void *block = lent_block(bytes);
+    if (block) return counted(state, block);
     Spare **list = spares_for(bytes), *spare = list ? *list : NULL;
     if (!spare || spare->bytes < bytes) return counted(state, malloc(bytes));
     *list = spare->next;
@@ -70,10 +111,15 @@ static void *allocate(JSMallocState *state, size_t bytes) {
 
 static void release(JSMallocState *state, void *block) {
     if (!block) return;
-    size_t bytes = malloc_usable_size(block);
+    size_t bytes = usable(block);
     state->malloc_count--;
     state->malloc_size -= bytes + sizeof(size_t);
     if (wipes_freed_memory) explicit_bzero(block, bytes);
+    if (is_lent(block)) {
+        *(void **)block = lent.freed[bytes / SIZE_STEP];
+        lent.freed[bytes / SIZE_STEP] = block;
+        return;
+    }
     Spare **list = wipes_freed_memory ? NULL : spares_for(bytes);
     int count = list && *list ? (*list)->count : 0;
     if (!list || count == SPARES_PER_SIZE) return free(block);
@@ -87,8 +133,9 @@ static void *resize(JSMallocState *state, void *block, size_t bytes) {
         return NULL;
     }
     if (!block) return allocate(state, bytes);
-    size_t before = malloc_usable_size(block);
-    if ((wipes_freed_memory || spares_for(bytes)) && bytes > before) {
+    size_t before = usable(block);
+    if (is_lent(block) && bytes <= before) return block;
+    if ((wipes_freed_memory || is_lent(block) || spares_for(bytes)) && bytes > before) {
         void *larger = allocate(state, bytes);
         if (!larger) return NULL;
         memcpy(larger, block, before);
@@ -102,8 +149,6 @@ static void *resize(JSMallocState *state, void *block, size_t bytes) {
     }
     return counted(state, moved);
 }
-
-static size_t usable(const void *block) { return malloc_usable_size((void *)block); }
 
 const JSMallocFunctions allocator = {allocate, release, resize, usable};
 

@@ -3,9 +3,9 @@
 // That command repeats each fixture with 1 in the last byte of the request's header. The response
 // then has the type `quell/warnings`, and one warning on each line. A unit test returns such lines.
 
-import { encode } from "./natives";
+import { encode, natives } from "./natives";
 
-export const TAG_BYTES = 64;
+const TAG_BYTES = 64;
 const KNOWN = [
   "address", "reason", "stream", "topic", "at", "unlessKnown", "tag", "inferred", "bounceStatus"];
 const WARNINGS_COUNT = 8;
@@ -13,9 +13,7 @@ const WARNINGS_COUNT = 8;
 /** A bounce's status code as the ABI has it: 51010 for 5.1.10, 550 for 550, and otherwise 0. */
 export function statusNumber(status: unknown): number {
   if (typeof status !== "string" && typeof status !== "number") return 0;
-  const parts = /^([45])(?:\.([0-7])\.(\d{1,3})|\d\d)$/.exec(`${status}`.trim());
-  if (!parts) return 0;
-  return Number(parts[2] ? parts[1] + parts[2] + parts[3].padStart(3, "0") : parts[0]);
+  return natives.statusNumber(`${status}`.trim());
 }
 
 export class ArgumentWarnings {

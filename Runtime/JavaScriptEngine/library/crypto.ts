@@ -1,8 +1,8 @@
 // The digests and HMAC of the Web Cryptography API. The node computes them; this file checks the
 // arguments. The engine loads it only for a script that uses `crypto.subtle`.
 
-import { atob, bytesOf } from "./encoding";
-import { natives } from "./natives";
+import { atob, bytesOf, copyOf } from "./encoding";
+import { Bytes, natives } from "./natives";
 
 type Source = ArrayBuffer | ArrayBufferView;
 type Algorithm = string | { name: string; hash?: Algorithm; length?: number };
@@ -21,17 +21,19 @@ const nameOf = (algorithm?: Algorithm): string =>
   String(typeof algorithm === "object" ? algorithm?.name : algorithm).toUpperCase();
 
 function hashNumber(algorithm?: Algorithm): number {
+  if (algorithm === "SHA-256") return 2;
   const number = HASHES.indexOf(nameOf(algorithm));
   if (number < 1) fail("NotSupportedError", `the hash must be one of:${HASHES.join(" ")}`);
   return number;
 }
 
 function requireHMAC(algorithm: Algorithm): void {
-  if (nameOf(algorithm) !== "HMAC") fail("NotSupportedError", "the algorithm must be HMAC");
+  if (algorithm === "HMAC" || nameOf(algorithm) === "HMAC") return;
+  fail("NotSupportedError", "the algorithm must be HMAC");
 }
 
 function keyBytes(format: string, key: unknown, hash: number, usages: string[]): Uint8Array {
-  if (format === "raw") return bytesOf(key as Source).slice();
+  if (format === "raw") return copyOf(key as Source);
   if (format !== "jwk") fail("NotSupportedError", 'the format must be "raw" or "jwk"');
   const { kty, k, alg, use, key_ops: operations } = key as JsonWebKey;
   if (kty !== "oct" || typeof k !== "string" || !/^[\w-]*={0,2}$/.test(k)) {
@@ -56,17 +58,20 @@ class CryptoKey {
   get [Symbol.toStringTag](): string { return "CryptoKey"; }
 }
 
+const readable = (source: Source): Bytes =>
+  source instanceof ArrayBuffer || source instanceof Uint8Array ? source : bytesOf(source);
+
 function hmac(algorithm: Algorithm, key: CryptoKey, usage: string, data: Source): ArrayBuffer {
   requireHMAC(algorithm);
   const secret = secrets.get(key);
   if (!secret) throw new TypeError("the key must be the awaited result of importKey");
   if (!key.usages.includes(usage)) fail("InvalidAccessError", `the key's usages lack "${usage}"`);
-  return natives.hash(secret.hash, bytesOf(data), secret.bytes);
+  return natives.hash(secret.hash, readable(data), secret.bytes);
 }
 
 const subtle = {
   async digest(algorithm: Algorithm, data: Source): Promise<ArrayBuffer> {
-    return natives.hash(hashNumber(algorithm), bytesOf(data));
+    return natives.hash(hashNumber(algorithm), readable(data));
   },
 
   async importKey(
@@ -75,7 +80,8 @@ const subtle = {
     requireHMAC(algorithm);
     const { hash: name, length } = algorithm as Exclude<Algorithm, string>;
     const hash = hashNumber(name);
-    const usages = [...new Set(wanted)];
+    const isSingle = Array.isArray(wanted) && wanted.length === 1;
+    const usages = isSingle ? [wanted[0]] : [...new Set(wanted)];
     if (usages.length === 0 || !usages.every((usage) => USAGES.includes(usage))) {
       fail("SyntaxError", 'the usages must be "sign", "verify" or both');
     }
@@ -96,13 +102,7 @@ const subtle = {
   async verify(
     algorithm: Algorithm, key: CryptoKey, signature: Source, data: Source,
   ): Promise<boolean> {
-    const expected = new Uint8Array(hmac(algorithm, key, "verify", data));
-    const given = bytesOf(signature);
-    if (given.length !== expected.length) return false;
-    // No early exit: the time must not tell how many bytes match.
-    let difference = 0;
-    for (let at = 0; at < expected.length; at++) difference |= expected[at] ^ given[at];
-    return difference === 0;
+    return natives.areEqual(hmac(algorithm, key, "verify", data), readable(signature));
   },
 };
 

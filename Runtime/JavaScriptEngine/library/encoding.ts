@@ -1,12 +1,15 @@
 // UTF-8, base64 and percent-encoding.
 
-import { decode, encode } from "./natives";
+import { decode, encode, natives } from "./natives";
 
 export function bytesOf(source: ArrayBuffer | ArrayBufferView): Uint8Array {
   if (source instanceof ArrayBuffer) return new Uint8Array(source);
   if (!ArrayBuffer.isView(source)) throw new TypeError("expected an ArrayBuffer or a typed array");
   return new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
 }
+
+export const copyOf = (source: ArrayBuffer | ArrayBufferView): Uint8Array =>
+  natives.copy(source) ?? bytesOf(source).slice();
 
 export class TextEncoder {
   get encoding(): string { return "utf-8"; }
@@ -34,38 +37,40 @@ export class TextDecoder {
 
 export const withoutBOM = (text: string): string => text[0] === "\ufeff" ? text.slice(1) : text;
 
-const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+/** The most that base64.c converts at once. */
+const PIECE_BYTES = 768, PIECE_DIGITS = 1024;
 
-function invalidCharacter(message: string): Error {
-  return Object.assign(new Error(message), { name: "InvalidCharacterError" });
+function invalidCharacter(message: string): never {
+  throw Object.assign(new Error(message), { name: "InvalidCharacterError" });
+}
+
+function inPieces(
+  text: string, size: number, convert: (piece: string) => string | undefined,
+): string | undefined {
+  let result = "";
+  for (let at = 0; at < text.length; at += size) {
+    const piece = convert(text.slice(at, at + size));
+    if (piece === undefined) return undefined;
+    result += piece;
+  }
+  return result;
 }
 
 export function btoa(input: string): string {
-  const text = String(input);
-  if (/[\u0100-\uffff]/.test(text)) throw invalidCharacter("btoa accepts only Latin-1 text");
-  let result = "";
-  for (let at = 0; at < text.length; at += 3) {
-    const bits = text.charCodeAt(at) << 16 | text.charCodeAt(at + 1) << 8 | text.charCodeAt(at + 2);
-    result += BASE64[bits >> 18] + BASE64[bits >> 12 & 63]
-      + (at + 1 < text.length ? BASE64[bits >> 6 & 63] : "=")
-      + (at + 2 < text.length ? BASE64[bits & 63] : "=");
-  }
-  return result;
+  return inPieces(String(input), PIECE_BYTES, natives.toBase64)
+    ?? invalidCharacter("btoa accepts only Latin-1 text");
+}
+
+function fromBase64(text: string): string | undefined {
+  const padding = text.length % 4 > 0 ? 0 : text.endsWith("==") ? 2 : text.endsWith("=") ? 1 : 0;
+  if (text.length % 4 === 1) return undefined;
+  return inPieces(text.slice(0, text.length - padding), PIECE_DIGITS, natives.fromBase64);
 }
 
 export function atob(input: string): string {
-  let text = String(input).replace(/[\t\n\f\r ]/g, "");
-  if (text.length % 4 === 0) text = text.replace(/==?$/, "");
-  if (text.length % 4 === 1 || /[^A-Za-z0-9+/]/.test(text)) {
-    throw invalidCharacter("atob accepts only base64");
-  }
-  let result = "";
-  for (let at = 0, bits = 0, count = 0; at < text.length; at++) {
-    bits = bits << 6 | BASE64.indexOf(text[at]);
-    count += 6;
-    if (count >= 8) result += String.fromCharCode(bits >> (count -= 8) & 255);
-  }
-  return result;
+  const text = String(input);
+  return fromBase64(text) ?? fromBase64(text.replace(/[\t\n\f\r ]/g, ""))
+    ?? invalidCharacter("atob accepts only base64");
 }
 
 /** Percent-encodes the UTF-8 of everything that `unsafe`, a global pattern, matches. */

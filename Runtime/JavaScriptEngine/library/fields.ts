@@ -1,6 +1,7 @@
 // The three lists of names and values: URLSearchParams, FormData and Headers.
 
 import { percentDecode, percentEncode } from "./encoding";
+import { natives } from "./natives";
 
 export type Pair = [string, string];
 export type FieldsInit = Iterable<readonly string[]> | Record<string, string>;
@@ -45,8 +46,9 @@ class Fields {
   }
 
   getAll(name: string): string[] {
-    const key = this._name(name);
-    return this._pairs.filter((pair) => pair[0] === key).map((pair) => pair[1]);
+    const key = this._name(name), pairs = this._pairs, values: string[] = [];
+    for (let at = 0; at < pairs.length; at++) if (pairs[at][0] === key) values.push(pairs[at][1]);
+    return values;
   }
 
   get(name: string): string | null { return this.getAll(name)[0] ?? null; }
@@ -73,6 +75,8 @@ const formEncode = (text: string): string =>
   percentEncode(text, /[^A-Za-z0-9*\-._ ]+/g).replaceAll(" ", "+");
 
 export function parseQuery(query: string): Pair[] {
+  const plain = natives.plainQuery(query);
+  if (plain) return plain;
   const pairs: Pair[] = [];
   for (const field of query.replaceAll("+", " ").split("&")) {
     if (field === "") continue;
@@ -82,13 +86,15 @@ export function parseQuery(query: string): Pair[] {
   return pairs;
 }
 
+const withoutQuestionMark = (query: string): string => query[0] === "?" ? query.slice(1) : query;
+
 export class URLSearchParams extends Fields {
   _url?: { _query: string };
 
   constructor(init: string | FieldsInit = "") {
     super();
     if (typeof init === "object") this._fill(init ?? []);
-    else this._pairs = parseQuery(String(init).replace(/^\?/, ""));
+    else this._pairs = parseQuery(withoutQuestionMark(String(init)));
   }
 
   _changed(): void {
@@ -116,6 +122,8 @@ export class Headers extends Fields {
   }
 
   _name(name: string): string {
+    const plain = natives.plainHeaderName(name);
+    if (plain) return plain;
     if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw new TypeError(`invalid header name "${name}"`);
     return String(name).toLowerCase();
   }
@@ -129,9 +137,10 @@ export class Headers extends Fields {
   }
 
   _listed(): Pair[] {
-    const listed: Pair[] = [];
-    for (const [name, value] of [...this._pairs].sort(byName)) {
-      const last = listed[listed.length - 1];
+    if (this._pairs.length < 2) return this._pairs;
+    const sorted = this._pairs.slice().sort(byName), listed: Pair[] = [];
+    for (let at = 0; at < sorted.length; at++) {
+      const name = sorted[at][0], value = sorted[at][1], last = listed[listed.length - 1];
       if (last?.[0] === name && name !== "set-cookie") last[1] += `, ${value}`;
       else listed.push([name, value]);
     }

@@ -1,10 +1,10 @@
 // Calls the `forward` handler, which turns one change into requests for `quell forward`.
 
-import { encodeResponse, Field, joined, namedValues, number, RequestFields } from "./abi";
+import { joined, number } from "./abi";
 import { Environment, withoutOrigin } from "./fetch";
 import { FieldsInit, Headers } from "./fields";
 import { BodyInit, extract, Request } from "./http";
-import { Encode, encode } from "./natives";
+import { Begun, encode, natives, promiseOf } from "./natives";
 
 export interface ForwardHandler { forward(change: unknown, env: Environment): unknown }
 interface Delivery {
@@ -27,7 +27,7 @@ function checked(value: unknown): Delivery {
   return value as Delivery;
 }
 
-function encodeDelivery(delivery: Delivery): Field {
+function encodeDelivery(delivery: Delivery): Uint8Array {
   const { path = "", accept = [], json } = delivery;
   if (!/^$|^[/?]/.test(path)) throw new TypeError("the path must start with / or ?");
   if (json !== undefined && delivery.body !== undefined) {
@@ -47,22 +47,21 @@ function encodeDelivery(delivery: Delivery): Field {
     headers.set("content-type", type);
   }
   const method = encode((delivery.method ?? "POST").toUpperCase());
-  const [target, lines, body] = [encode(path), namedValues([...headers]), bytes ?? []];
-  return [8, joined([
+  const [target, lines, body] = [encode(path), natives.namedValues([...headers]), bytes ?? []];
+  return joined([
     number(method.length, 1), number(accept.length, 1), number(target.length, 2),
     number(lines.length, 2), number(body.length, 4), method,
-    ...accept.map((status) => number(status, 2)), target, lines, body])];
+    ...accept.map((status) => number(status, 2)), target, lines, body]);
 }
 
-export async function answerForward(
-  handler: ForwardHandler, buffer: ArrayBuffer,
-): Promise<Encode> {
-  const fields = new RequestFields(buffer);
-  const env = Object.fromEntries(fields.pairs(14));
-  const result = await handler.forward(JSON.parse(fields.text(3)), env);
+function writeDeliveries(result: unknown): void {
   // Only null and [] skip a change: a forgotten `return` must not drop opt-outs.
-  return () => {
-    const deliveries = result === null ? [] : [result].flat();
-    return encodeResponse(200, deliveries.map(checked).map(encodeDelivery)).buffer;
-  };
+  const deliveries = result === null ? [] : [result].flat();
+  for (const bytes of deliveries.map(checked).map(encodeDelivery)) natives.addField(8, bytes);
+  natives.endResponse(200);
+}
+
+export function answerForward(handler: ForwardHandler): Begun {
+  const result = handler.forward(JSON.parse(natives.fieldText(3)), natives.environment());
+  return [promiseOf(result), writeDeliveries];
 }

@@ -17,7 +17,7 @@ function shown(value: unknown): string {
 }
 
 const writer = (level: number) => (...values: unknown[]): void =>
-  natives.log(level, values.map(shown).join(" "));
+  natives.log(level, values.map(shown).join(" "), values);
 
 Object.assign(globalThis, {
   console: { debug: writer(0), log: writer(1), info: writer(1), warn: writer(2), error: writer(3) },

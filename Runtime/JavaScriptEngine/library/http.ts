@@ -1,9 +1,9 @@
 // Request and Response, as the Fetch standard defines them, with whole bodies in place of streams.
 
-import { bytesOf, withoutBOM } from "./encoding";
+import { copyOf, withoutBOM } from "./encoding";
 import { FieldsInit, FormData, Headers, Pair, parseQuery, URLSearchParams } from "./fields";
 import { Html } from "./html";
-import { decode, encode } from "./natives";
+import { decode, encode, natives } from "./natives";
 import { URL } from "./url";
 
 /** A handler is not told its host name. Quell removes this origin from redirects. */
@@ -13,6 +13,11 @@ export type BodyInit =
   string | Html | URLSearchParams | FormData | ArrayBuffer | ArrayBufferView | null | undefined;
 interface RequestInit { method?: string; headers?: FieldsInit; body?: BodyInit }
 interface ResponseInit { status?: number; statusText?: string; headers?: FieldsInit }
+
+const TEXT_TYPE = "text/plain; charset=utf-8", HTML_TYPE = "text/html; charset=utf-8";
+
+// C does the work of these two, unless a script has replaced them.
+const { parse } = JSON, { append } = Headers.prototype;
 
 function multipart(form: FormData): [string, string] {
   const parts = [...form].map(([name, value]) => {
@@ -40,12 +45,12 @@ function parseMultipart(text: string, type: string): Pair[] {
 /** The bytes of a body, and the content type that it implies. */
 export function extract(body: BodyInit): [Uint8Array | null, string?] {
   if (body === null || body === undefined) return [null];
-  if (body instanceof ArrayBuffer || ArrayBuffer.isView(body)) return [bytesOf(body).slice()];
+  if (body instanceof ArrayBuffer || ArrayBuffer.isView(body)) return [copyOf(body)];
   const [text, type] =
-    body instanceof Html ? [body, "text/html; charset=utf-8"]
+    body instanceof Html ? [body, HTML_TYPE]
     : body instanceof URLSearchParams ? [body, "application/x-www-form-urlencoded;charset=UTF-8"]
     : body instanceof FormData ? multipart(body)
-    : [body, "text/plain; charset=utf-8"];
+    : [body, TEXT_TYPE];
   return [encode(String(text)), type];
 }
 
@@ -68,10 +73,15 @@ class Body {
     return this.body ?? new Uint8Array();
   }
 
-  async bytes(): Promise<Uint8Array> { return this._read().slice(); }
-  async arrayBuffer(): Promise<ArrayBuffer> { return this._read().slice().buffer; }
+  async bytes(): Promise<Uint8Array> { return copyOf(this._read()); }
+  async arrayBuffer(): Promise<ArrayBuffer> { return copyOf(this._read()).buffer; }
   async text(): Promise<string> { return withoutBOM(decode(this._read())); }
-  async json(): Promise<unknown> { return JSON.parse(withoutBOM(decode(this._read()))); }
+
+  async json(): Promise<unknown> {
+    const bytes = this._read();
+    return (JSON.parse === parse ? natives.plainJSON(bytes) : undefined)
+      ?? JSON.parse(withoutBOM(decode(bytes)));
+  }
 
   async formData(): Promise<FormData> {
     const type = this.headers.get("content-type") ?? "";
@@ -108,10 +118,16 @@ export class Request extends Body {
 }
 
 export class Response extends Body {
-  readonly status: number;
-  readonly statusText: string;
+  readonly status!: number;
+  readonly statusText!: string;
 
   constructor(body?: BodyInit, init: ResponseInit = {}) {
+    if (new.target === Response && Headers.prototype.append === append) {
+      const plain = typeof body === "object" && body instanceof Html
+        ? natives.plainResponse<Response>(String(body), init, HTML_TYPE)
+        : natives.plainResponse<Response>(body, init, TEXT_TYPE);
+      if (plain) return plain;
+    }
     super(body, init.headers);
     this.status = Number(init.status ?? 200);
     this.statusText = init.statusText ?? "";
@@ -126,6 +142,9 @@ export class Response extends Body {
   static json(value: unknown, init: ResponseInit = {}): Response {
     const text = JSON.stringify(value);
     if (text === undefined) throw new TypeError("the value cannot be written as JSON");
+    const plain = Headers.prototype.append === append
+      && natives.plainResponse<Response>(text, init, "application/json");
+    if (plain) return plain;
     const response = new Response(encode(text), init);
     if (!response.headers.has("content-type")) {
       response.headers.set("content-type", "application/json");

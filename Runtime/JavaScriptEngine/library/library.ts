@@ -2,7 +2,7 @@
 // names.
 
 import { atob, btoa, TextDecoder, TextEncoder } from "./encoding";
-import { answerFetch, FetchHandler } from "./fetch";
+import { answerFetch, Context, FetchHandler } from "./fetch";
 import { FormData, Headers, URLSearchParams } from "./fields";
 import { answerForward, ForwardHandler } from "./forward";
 import { requireMethod } from "./globals";
@@ -20,9 +20,13 @@ Object.assign(globalThis, {
   atob, btoa, FormData, Headers, Request, Response, TextDecoder, TextEncoder, URL, URLSearchParams,
 });
 
+// In the order of `Model` in engine.h.
+natives.setModels(
+  [{}, new Headers(), new Request(), new Response(), new Context(0, ""), new URL("a:")]);
+
 natives.bind = (handlers: unknown, kind: number): Dispatch | undefined => {
   requireMethod(handlers, kind === CHECK ? "check" : kind === FORWARD ? "forward" : "fetch");
   if (kind === CHECK) return undefined;
-  if (kind === FORWARD) return (request) => answerForward(handlers as ForwardHandler, request);
-  return (request) => answerFetch(handlers as FetchHandler, request, kind === LINK);
+  if (kind === FORWARD) return () => answerForward(handlers as ForwardHandler);
+  return () => answerFetch(handlers as FetchHandler, kind === LINK);
 };

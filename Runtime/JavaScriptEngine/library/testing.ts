@@ -4,7 +4,7 @@
 
 import { ArgumentWarnings } from "./arguments";
 import { requireFinishedJobs, waitUntil } from "./jobs";
-import { Dispatch, encode, natives } from "./natives";
+import { Dispatch, encode, natives, promiseOf } from "./natives";
 
 type Entries = Record<string, unknown>;
 
@@ -136,7 +136,7 @@ export function context(given: Entries = {}): Entries {
       suppress: (scope: unknown, reason = "unsubscribe"): void =>
         void suppressions.push({ scope, reason }),
       attachFeedback(text: string): boolean {
-        const length = natives.encode(text).byteLength;
+        const length = encode(text).length;
         if (length === 0 || length > 1024) return false;
         ctx.feedback = text;
         return true;
@@ -147,11 +147,10 @@ export function context(given: Entries = {}): Entries {
   return ctx;
 }
 
-natives.bind = (): Dispatch => async (request) => {
-  const number = new DataView(request).getUint32(44, true);
-  if (number > 0) await tests[number - 1][1]();
-  return () => {
+natives.bind = (): Dispatch => () => {
+  const number = natives.requestWord(44);
+  return [promiseOf(number > 0 ? tests[number - 1][1]() : undefined), (): Uint8Array => {
     requireFinishedJobs();
-    return natives.encode(number > 0 ? warnings.text : tests.map(([name]) => name).join("\n"));
-  };
+    return encode(number > 0 ? warnings.text : tests.map(([name]) => name).join("\n"));
+  }];
 };

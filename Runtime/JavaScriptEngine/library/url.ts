@@ -2,6 +2,7 @@
 
 import { percentDecode, percentEncode } from "./encoding";
 import { parseQuery, URLSearchParams } from "./fields";
+import { natives } from "./natives";
 
 const DEFAULT_PORTS = new Map([
   ["http:", "80"], ["https:", "443"], ["ws:", "80"], ["wss:", "443"], ["ftp:", "21"]]);
@@ -37,6 +38,7 @@ export class URL {
   _parameters?: URLSearchParams;
 
   constructor(url: string | URL, base?: string | URL) {
+    if (base === undefined && natives.plainURL(this, url)) return;
     this._parse(String(url), base === undefined ? undefined : new URL(base));
   }
 
@@ -130,7 +132,8 @@ export class URL {
   }
 
   get searchParams(): URLSearchParams {
-    return this._parameters ??= Object.assign(new URLSearchParams(this._query), { _url: this });
+    if (!this._parameters) (this._parameters = new URLSearchParams(this._query))._url = this;
+    return this._parameters;
   }
 
   get hash(): string { return this._fragment.length > 1 ? this._fragment : ""; }

@@ -128,3 +128,44 @@ def test_the_nodes_log(tmp_path):
         dropped = sum(int(row["count"]) for row in node.logged("lines were dropped"))
         assert node.log.read_text().count("note burst ") + dropped == 100
         assert len(node.logged("a function failed")) == 1
+
+
+def test_a_logged_error_names_the_file_and_line(pair, tmp_path):
+    """Also in a line that is cut. The script itself still sees positions in the bundle."""
+    folder = project(tmp_path, "catcher", """import { recipient } from "./parse";
+        import { need } from "shape";
+        export default { async fetch(request, env, { path }) {
+          if (path === "ok") return new Response("ok");
+          const caught = (body) => { try { body(); } catch (error) { return error; } };
+          const error = caught(() => recipient({}));
+          console.error("error", error);
+          console.error("stack", error.stack);
+          console.error("nested", { error });
+          console.error("long", "x".repeat(300), error);
+          console.error("late", "x".repeat(300), error.stack);
+          console.error("cut", "x".repeat(239), "<bundle>:1:1234");
+          console.error("package", caught(need));
+          await request.json().catch((failure) => console.error("library", failure));
+          console.error("plain <bundle>:x <b> <bundle>:1");
+          return new Response(error.stack);
+        } };""", LIMITS)
+    (folder / "src" / "parse.ts").write_text(
+        "export function recipient(event) {\n  return event.data.email;\n}\n")
+    (folder / "node_modules" / "shape").mkdir(parents=True)
+    (folder / "node_modules" / "shape" / "index.js").write_text(
+        'export function need() { throw new RangeError("no field"); }')
+    deploy(pair, folder)
+    stack = get(pair.node, "/f/catcher/all").text
+    assert "<bundle>:1:" in stack and ".ts" not in stack
+    said = run("logs", "catcher", env=through(pair, pair.node))
+    lines = dict(re.findall(r"error (\w+) (.*)", said))
+    assert lines["error"] == (
+        "TypeError: cannot read property 'email' of undefined at src/parse.ts:2")
+    assert re.findall(r"src/[\w.:]+", lines["stack"])[:2] == ["src/parse.ts:2", "src/index.ts:6"]
+    assert lines["nested"] == '{"error":{}} at src/parse.ts:2'
+    assert lines["long"] == lines["late"] == "x" * 251 + " at src/parse.ts:2"
+    assert lines["cut"].startswith("x" * 239 + " <bundle>:1:1 at ")
+    assert lines["package"] == (
+        "RangeError: no field at node_modules/shape/index.js:1, called from src/index.ts:5")
+    assert re.fullmatch("SyntaxError: .* at src/index.ts:14", lines["library"])
+    assert lines["plain"] == "<bundle>:x <b> <bundle>:1"

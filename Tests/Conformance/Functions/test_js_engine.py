@@ -1,0 +1,44 @@
+"""The parts of the script library that are written in C: their parsers, memory and speed."""
+
+import json
+
+import pytest
+
+from api import Api
+from bare_engine import ENGINE
+from engine_fuzz import TARGETS, fuzz
+from engine_memory import CASES, fits
+from scripts import deploy, needs_engine, project
+
+pytestmark = needs_engine
+
+
+@pytest.mark.parametrize("target", TARGETS)
+def test_a_parser_agrees_with_its_reference(target):
+    """`make fuzz TARGET=scripts` tries new seeds."""
+    assert fuzz(target, seed=1, count=400) > 0.1
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_what_fitted_in_release_0_8_still_fits(name):
+    assert fits(ENGINE, name, CASES[name][2])
+
+
+def test_a_webhook_stores_8000_opt_outs_in_one_call(fresh, tmp_path):
+    """Quell's own `ctx.suppress` must not use up the deadline."""
+    one = fresh()
+    deploy(one, project(tmp_path, "crm", """
+        export default { async fetch(request, env, ctx) {
+          for (const event of request.body ? await request.json() : []) {
+            ctx.suppress({ address: event.email, reason: "unsubscribe", stream: "marketing" });
+          }
+          return new Response("ok");
+        } };""", """capabilities: {stage: [suppress]}
+routes: [{path: /f/crm/*, methods: [POST]}]
+limits: {deadline_ms: 50, staged_effects: 8192, request_bytes: 1081344, response_bytes: 524288,
+  memory_pages: 256}"""))
+    api, people = Api(one.node), [f"reader{n}@example.com" for n in range(8_000)]
+    events = json.dumps([{"email": person} for person in people]).encode()
+    assert api.send("POST", "/f/crm/", events).status == 200
+    decisions = [result["decision"] for result in api.check_many([*people, "other@example.com"])]
+    assert decisions == ["deny"] * 8_000 + ["allow"]
