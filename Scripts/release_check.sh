@@ -91,6 +91,11 @@ run_part() {
         QUELL_RELEASED_BINARY=$tree/.build/release/quell QUELL_LIVE=full \
             run_files kubernetes Tests/Live/test_kubernetes*.py
         ;;
+    engine)
+        use_release 0.8.0
+        QUELL_RELEASED_ENGINE=$tree/.build/javascript/engine.wasm \
+            run_files engine Tests/Live/engine_comparison.py
+        ;;
     pins) run_files pins -rP Tests/Live/support_dates.py ;;
     old-tests)
         use_release "$latest"
@@ -164,7 +169,7 @@ run_release_check() {
     local name latest releases built
     mapfile -t releases < <(Scripts/released.sh --list)
     latest=${releases[-1]}
-    parts=(core slow long seeds packages kubernetes old-tests pins)
+    parts=(core slow long seeds packages kubernetes engine old-tests pins)
     for name in $only ${1-}; do
         [[ " ${parts[*]} ${releases[*]} " == *" $name "* ]] ||
             stop "no part \`$name\`; choose from: ${parts[*]} ${releases[*]}"
