@@ -30,7 +30,7 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x
 BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
            "tenants", "years", "seal", "etcd", "busy-wait", "uncached", "beyond-memory", "platform",
            "rotations", "idle", "idle-fleet", "thin-line", "catch-up", "join-clicks",
-           "slow-lines", "compare", "t", "z")
+           "slow-lines", "compare", "runtimes", "t", "z")
 """Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y", "js", "scan",
@@ -147,6 +147,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from preparing import prepare_rows
     from reading import http_rows, resp_rows, valkey_rows
     from rotating import rotation_rows
+    from runtimes import runtime_rows
     from scanning import scan_rows
     from scripted import batch_rows, script_rows
     from secured import tls_rows
@@ -173,7 +174,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "catch-up": catch_up_rows, "join-clicks": clicked_join_rows,
             "etcd": etcd_rows, "busy-wait": busy_wait_rows, "idle": idle_rows,
             "idle-fleet": idle_fleet_rows, "thin-line": thin_line_rows,
-            "slow-lines": slow_line_rows,
+            "slow-lines": slow_line_rows, "runtimes": runtime_rows,
             "uncached": uncached_rows, "beyond-memory": beyond_memory_rows,
             "js": script_rows, "tls": tls_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
