@@ -393,7 +393,7 @@ package final class AdminService: HTTPService {
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         switch route {
-        case .functions: functions(for: asker, into: &answer)
+        case .functions: functions(call, for: asker, into: &answer)
         case .publish: return try publishFunction(call, by: asker, exchange, into: &answer)
         case .activate: return try activateFunction(call, by: asker, exchange)
         case .rollback: return try rollBackFunction(call, by: asker, exchange)

@@ -92,6 +92,8 @@ public struct FunctionSettings: Sendable {
     public var cacheKey: [UInt8]
     /// Serving loops.
     public var loops: Int
+    /// Whether versions get a `debugLog`.
+    public var keepsDebugLogs: Bool = false
 
     /// All of it.
     public init(

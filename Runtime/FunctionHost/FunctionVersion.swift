@@ -49,6 +49,10 @@ public final class FunctionVersion: Sendable {
     public let log = LogRing()
     /// What has gone wrong in it.
     public let faults = FaultBook()
+    /// Its exceptions with their messages, which can contain addresses.
+    ///
+    /// Only the nodes of `quell dev` have this log, and never for a rule that sees addresses.
+    package let debugLog: LogRing?
     let module: CompiledModule
     let window: Window
     /// The loaded script; nil for a WebAssembly module.
@@ -86,8 +90,10 @@ public final class FunctionVersion: Sendable {
         file: [UInt8] = [],
         grants: Grants = Grants(),
         script: Script? = nil,
-        tables: [LookupTable] = []
+        tables: [LookupTable] = [],
+        keepsDebugLog: Bool = false
     ) throws(LoadError) {
+        debugLog = keepsDebugLog && !grants.seesAddress ? LogRing() : nil
         self.file = file
         self.script = script
         self.tables = tables

@@ -51,6 +51,7 @@ import FunctionKit
         calls = version.module.engine.ticker.watch()
         linkage = try Linkage(version.module, version.spec, version.log, tables: version.tables)
         linkage.host.script = version.script
+        linkage.host.debugLog = version.debugLog
         unsafe values = .allocate(capacity: 2)
         unsafe values.initialize(repeating: wasmtime_val_raw_t(), count: 2)
     }
@@ -119,6 +120,7 @@ import FunctionKit
         guard failure != .unavailable, keepsFaults else { return }
         let hasPlace = failure != .badResponse
         let detail: String? = hasPlace ? exception?.summary : oversizeCause
+        if hasPlace, let exception { version.debugLog?.append(exception) }
         version.faults.note(failure, hasPlace ? places : [], detail, request(), at: millis)
     }
 

@@ -43,6 +43,8 @@ import Glibc
     var keepsLines = true
     /// The script that runs, which names the positions in its log lines.
     var script: Script?
+    /// Where to report that a call has logged more than its limits allow.
+    var debugLog: LogRing?
 
     init(_ log: LogRing, tables: [LookupTable] = []) {
         self.log = log
@@ -109,12 +111,12 @@ import Glibc
             call.isExceeded = true
             return (UInt8(QUELL_TRAP_UNREACHABLE), 0)
         }
-        if call.callsLeft < 0 { return (nil, -4) }
+        if call.callsLeft < 0 { return dropLine(over: "host_calls") }
         guard let base = unsafe call.base,
             UInt64(pointer) + UInt64(count) <= UInt64(call.bytesCount)
         else { return (UInt8(QUELL_TRAP_BOUNDS), 0) }
         guard (0...4).contains(level) else { return (nil, -1) }
-        guard Int(count) <= call.logBytesLeft else { return (nil, -4) }
+        guard Int(count) <= call.logBytesLeft else { return dropLine(over: "log_bytes") }
         call.logBytesLeft -= Int(count)
         guard keepsLines else { return (nil, 0) }
         let text = unsafe UnsafeBufferPointer(start: base + Int(pointer), count: Int(count))
@@ -123,6 +125,13 @@ import Glibc
         let placed: [UInt8]? = unsafe script?.logLine(line, memory: memory)
         log.append(level, placed ?? line, most: Limits.placedLogLineBytes)
         return (nil, 0)
+    }
+
+    private func dropLine(over limit: String) -> (UInt8?, Int32) {
+        if keepsLines {
+            debugLog?.note("dropped log lines of a call; raise `limits.\(limit)` in function.yaml")
+        }
+        return (nil, -4)
     }
 }
 

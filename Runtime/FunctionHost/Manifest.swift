@@ -266,9 +266,14 @@ public struct Manifest: Equatable, Sendable {
         guard message.utf8.count <= Limits.messageBytes else {
             throw .artifact("a message of more than \(Limits.messageBytes) bytes")
         }
-        guard version.utf8.count <= Limits.versionBytes,
-            version.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
-        else { throw .artifact("the version is not a short word") }
+        if let fix = versionFault { throw .artifact("`version` of its function.yaml: \(fix)") }
+    }
+
+    /// What to do about a `version` that nodes refuse; nil if they accept it.
+    package var versionFault: String? {
+        let isWord: Bool = version.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f }
+        if isWord, version.utf8.count <= Limits.versionBytes { return nil }
+        return "use up to \(Limits.versionBytes) ASCII characters without spaces, such as 1.0-beta"
     }
 }
 

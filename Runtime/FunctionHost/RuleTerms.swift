@@ -62,6 +62,11 @@ public struct RuleTerms: Equatable, Sendable {
         codes.firstIndex(of: code).map { DenialReason(index: DenialReason.builtInNames.count + $0) }
     }
 
+    /// The name of the declared reason with this code.
+    package func name(ofReason code: UInt32) -> String? {
+        codes.firstIndex(of: code).map { reasons[$0] }
+    }
+
     /// The reason for the first required attribute that is missing; nil if none is.
     public func missing(in attributes: CheckAttributes) -> DenialReason? {
         let found: Int? = requires.firstIndex { name in

@@ -19,7 +19,7 @@ struct ScriptException {
     let failure: CallFailure
     /// Type and position, such as `TypeError at src/index.ts:12`; nothing from the request.
     let summary: String
-    /// The same with the message; only for fixtures, tests and the top level.
+    /// The same with the message; only for fixtures, tests, the top level and `quell dev`.
     let withMessage: String
 
     init(_ report: [UInt8], _ lines: SourceLines) {

@@ -235,6 +235,19 @@ public final class LogRing: Sendable {
         kept.withLock { $0.add(line) }
     }
 
+    func append(_ exception: ScriptException) {
+        let text: String = LogRing.shown(exception.withMessage.utf8.prefix(Limits.noteBytes))
+        kept.withLock { $0.add("uncaught " + text) }
+    }
+
+    /// Says that a breaker has kept a call from the version, once for consecutive calls.
+    package func noteOpenBreaker() {
+        let line: String =
+            "host skipped a call, because repeated failures have opened a circuit breaker; save a "
+            + "change, or wait up to a minute"
+        kept.withLock { if $0.lines.last?.text != line { $0.add(line) } }
+    }
+
     /// Keeps a line of the host's own, for whoever looks after the function; once, however often it
     /// is said, so that strangers cannot push out the function's lines with it.
     public func note(_ text: String) {

@@ -74,7 +74,8 @@ public final class Workshop: Sendable {
             file: manifest.kind == .forward ? artifact.bytes : [],
             grants: manifest.grants,
             script: isScript ? try script(artifact, module) : nil,
-            tables: artifact.tables
+            tables: artifact.tables,
+            keepsDebugLog: settings.keepsDebugLogs
         )
     }
 

@@ -186,6 +186,20 @@ public struct FunctionProject {
         } catch { throw .configuration(error.description) }
     }
 
+    /// Why every node would refuse the manifest of this code; nil if they accept it.
+    package func manifestProblem(for wasm: [UInt8]) -> String? {
+        if let problem = file.versionProblem { return problem }
+        let manifest: Manifest = file.manifest.completed(for: wasm)
+        let whole: Artifact = Artifact(manifest: manifest, wasm: wasm, smoke: [], tables: tables)
+        do throws(LoadError) {
+            _ = try Manifest(canonical: whole.manifest.canonical)
+            return nil
+        } catch {
+            return "\(folder)/function.yaml: "
+                + error.description.replacing("not an artifact: ", with: "")
+        }
+    }
+
     /// Puts module and fixtures together, unsigned.
     private func artifact(_ wasm: [UInt8]) throws(NodeFailure) -> Artifact {
         if entry != nil, wasm.count > artifactBytes {
@@ -298,6 +312,12 @@ public struct FunctionProject {
             note(
                 "\(folder): the script mentions `quell-form`, and nodes will refuse that form; "
                     + "add `capabilities: {forms: true}` to function.yaml"
+            )
+        }
+        if entry != nil, file.manifest.grants.seesAddress, let place = ConsoleUse.first(in: wasm) {
+            note(
+                "\(folder)/\(place): warning: `console` writes nothing in a rule that sees "
+                    + "addresses; to tell its decisions apart, deny with `reasons`"
             )
         }
         do throws(LoadError) {

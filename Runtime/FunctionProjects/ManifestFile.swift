@@ -37,6 +37,8 @@ struct ManifestFile {
     let stackBytes: Int
     /// Whether `policy: last-good` is written, and not merely the default.
     let asksForFallback: Bool
+    /// Why nodes refuse its `version`, which does not prevent a build.
+    let versionProblem: String?
 
     /// Reads `path`.
     static func read(path: String) throws(ConfigError) -> ManifestFile {
@@ -113,6 +115,10 @@ struct ManifestFile {
         }
         if entry != nil { manifest.javaScriptLevel = Manifest.currentJavaScriptLevel }
         self.manifest = manifest
+        let label: String = manifest.version
+        versionProblem = manifest.versionFault.map {
+            top.wrong("version", "is `\(label)`", $0).description
+        }
         smoke = try ManifestFile.proofs(top)
         tables = try TableFile.all(in: top)
         module = try build?.optionalText("wasm")

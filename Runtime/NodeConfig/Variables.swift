@@ -5,11 +5,14 @@
 
 /// The names of variables.
 public enum Variables {
+    /// Set by `quell dev` for its nodes, which then keep the messages of functions' exceptions.
+    public static let devNode: String = "QUELL_DEV_NODE"
+
     /// Read by other parts than the configuration (Docs/reference/configuration.md).
     private static let others = [
         "QUELL_URL", "QUELL_API_KEY", "QUELL_ADMIN_URL", "QUELL_ADMIN_KEY", "QUELL_DEPLOYER_KEY",
         "QUELL_WASM_ENGINE", "QUELL_WASM_ENGINE_SHA256", "QUELL_FUNCTION_KIT", Release.variable,
-        "QUELL_CA_FILE", "QUELL_CLIENT_CERT", "QUELL_CLIENT_KEY", "QUELL_ESBUILD",
+        "QUELL_CA_FILE", "QUELL_CLIENT_CERT", "QUELL_CLIENT_KEY", "QUELL_ESBUILD", devNode,
         // The client libraries read these.
         "QUELL_NODES", "QUELL_KEY", "QUELL_CACHE", "QUELL_ON_REFUSAL",
     ]

@@ -124,6 +124,19 @@ struct ShadowTests {
         #expect(words(counts) == ["fails fails 1"])
     }
 
+    @Test("a rule's example names the stricter decision's reason, even beside an older node's")
+    func reasons() {
+        var (counts, older) = (ShadowTally(), ShadowTally())
+        older.compare(.deny, .allow, atMillis: 1)
+        counts.compare(.deny, .allow, atMillis: 2)
+        counts.compare(.deny, .allow, reasons: ("lost", ""), atMillis: 3)
+        counts.compare(.deny, .allow, reasons: ("later", ""), atMillis: 4)
+        counts.compare(.postpone, .deny, reasons: ("waits", "added"), atMillis: 5)
+        older.add(counts)
+        #expect(older.sorted.map(\.value.example.field) == ["lost", "added"])
+        #expect(words(older) == ["deny_to_allow less 4", "postpone_to_deny more 1"])
+    }
+
     private let shadow = ShadowKey(function: "hook", generation: 2)
 
     private func report(_ node: UInt64, run: UInt64, sequence: UInt64 = 1) -> ShadowReport {

@@ -33,6 +33,7 @@ struct ComparisonVerdictTests {
             node: String = "reporting",
             accept: String = "",
             minCalls: Int64 = 5,
+            guards: Bool = false,
             _ expected: String,
             saying phrase: String = " "
         ) {
@@ -45,7 +46,8 @@ struct ComparisonVerdictTests {
                 acceptance: Acceptance(
                     argument: accept.contains("@") ? accept : "\(accept)@\(pair)"
                 ),
-                minCalls: minCalls
+                minCalls: minCalls,
+                guardsTables: guards
             )
             verdict.observe(newest, overtime: .seconds(10))
             (testDescription, self.verdict) = (name, verdict)
@@ -251,7 +253,59 @@ struct ComparisonVerdictTests {
         ),
     ]
 
-    @Test("follows from the findings and the evidence", arguments: differences + evidence)
+    /// New tables under `--guard-tables`; `both` messages are stopped by both versions.
+    static func night(both: Int64, lost: Int64, added: Int64, accept: String = "", _ result: String)
+        -> Row
+    {
+        Row(
+            "\(both) stay stopped, \(lost) are lost and \(added) added; accepting '\(accept)'",
+            tables,
+            traffic: [less("deny_to_allow", lost), more("allow_to_deny", added)]
+                .filter { $0.count > 0 },
+            acting: both + lost + added,
+            accept: accept,
+            guards: true,
+            result
+        )
+    }
+
+    static let nights: [Row] = [
+        night(both: 0, lost: 10, added: 0, "unhealthy deny_to_allow"),
+        night(both: 0, lost: 9, added: 0, "promoted force"),
+        night(both: 10, lost: 10, added: 0, "promoted force"),
+        night(both: 9, lost: 10, added: 0, "unhealthy deny_to_allow"),
+        night(both: 0, lost: 5, added: 5, "unhealthy deny_to_allow"),
+        night(both: 10, lost: 0, added: 10, "promoted force"),
+        night(both: 9, lost: 0, added: 10, "unhealthy allow_to_deny"),
+        night(both: 0, lost: 0, added: 9, "promoted force"),
+        night(both: 0, lost: 3, added: 7, "unhealthy allow_to_deny,deny_to_allow"),
+        night(both: 0, lost: 10, added: 1, accept: "deny_to_allow", "promoted force"),
+        night(
+            both: 0,
+            lost: 3,
+            added: 7,
+            accept: "deny_to_allow",
+            "unhealthy allow_to_deny,deny_to_allow"
+        ),
+    ]
+
+    @Test("warns of what --guard-tables would refuse, or cannot judge")
+    func remarks() {
+        func said(_ traffic: [Difference], calls: Int64 = 100) -> String {
+            let row = Row("", Self.tables, traffic: traffic, calls: calls, acting: 15, "")
+            #expect(row.verdict.result(isLast: true)?.outcome == .promoted)
+            return row.verdict.remarks.joined(separator: "\n")
+        }
+        #expect(
+            said([Self.less("postpone_to_allow", 2), Self.more("allow_to_deny", 1)])
+                == "the active version stopped 14 messages, and the new one 13"
+        )
+        #expect(said([Self.less("deny_to_allow", 12)]).contains("allows 12 of the 15 messages"))
+        #expect(said([Self.less("deny_to_cap", 12)]).contains("--guard-tables cannot judge"))
+        #expect(said([], calls: 0).hasPrefix("warning: no call was compared"))
+    }
+
+    @Test("follows from the findings and the evidence", arguments: differences + evidence + nights)
     func verdict(row: Row) throws {
         let result = try #require(row.verdict.result(isLast: true))
         let words: [String?] = [
@@ -305,7 +359,7 @@ struct ComparisonVerdictTests {
         arguments: [
             "--compare 5m --watch 5m", "--compare 5m --canary 5", "--compare 5m --region eu",
             "--compare 0s", "--watch 5m --min-calls 0", "--compare 5m --min-calls=-1",
-            "--accept form@1acd071cca60", "--compare 5m --accept form",
+            "--accept form@1acd071cca60", "--compare 5m --accept form", "--guard-tables",
         ]
     )
     func options(line: String) throws {

@@ -28,8 +28,13 @@ package struct CacheLog {
 
 extension FunctionVersion {
     /// The recent lines, oldest first.
-    package var lineEntries: [FunctionLogEntry] {
-        log.lines.map {
+    package var lineEntries: [FunctionLogEntry] { entries(log.lines) }
+
+    /// The same of its `debugLog`; they are never sent to another node.
+    var debugEntries: [FunctionLogEntry] { entries(debugLog?.lines ?? []) }
+
+    private func entries(_ lines: [LogLine]) -> [FunctionLogEntry] {
+        lines.map {
             FunctionLogEntry(
                 digest: digest,
                 atMillis: $0.atMillis,
@@ -102,9 +107,9 @@ extension AdminService {
 }
 
 extension JSONWriter {
-    /// Writes the members `lines` and `faults`.
-    mutating func linesAndFaults(_ entries: [FunctionLogEntry]) {
-        key("lines")
+    /// Writes a member with the entries that are no failures.
+    mutating func lines(_ member: StaticString, _ entries: [FunctionLogEntry]) {
+        key(member)
         beginArray()
         for line in entries where line.failure == nil {
             beginObject()
@@ -116,6 +121,11 @@ extension JSONWriter {
             endObject()
         }
         endArray()
+    }
+
+    /// Writes the members `lines` and `faults`.
+    mutating func linesAndFaults(_ entries: [FunctionLogEntry]) {
+        lines("lines", entries)
         key("faults")
         beginArray()
         for entry in entries {

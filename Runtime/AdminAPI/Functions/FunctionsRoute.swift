@@ -32,7 +32,8 @@ extension AdminService {
 
     /// Every function with its counts and its last lines, then every version; of functions that are
     /// not the asker's own, what they are called and which version serves.
-    func functions(for asker: FunctionAsker, into answer: inout HTTPAnswer) {
+    func functions(_ call: Call, for asker: FunctionAsker, into answer: inout HTTPAnswer) {
+        let isDebugging: Bool = call.parameter("debug") == Array("true".utf8)
         let runtime = deploys.runtime
         let notices = deploys.machine.notices.filter { isAuthorized(asker, $0.name) }
         let nodes: [KnownPeer] = presentPeers
@@ -61,7 +62,8 @@ extension AdminService {
             json.beginArray()
             for state in runtime.states where isVisible(state.name) {
                 let detail: FunctionDetail = isAuthorized(asker, state.name) ? .all : .name
-                json.function(state, detail, kept: deploys.ready(state.name))
+                let kept: [FunctionVersion] = deploys.ready(state.name)
+                json.function(state, detail, kept: kept, withDebugLines: isDebugging)
             }
             json.endArray()
             json.key("activations")
@@ -232,7 +234,8 @@ extension JSONWriter {
     mutating func function(
         _ state: FunctionState,
         _ detail: FunctionDetail = .state,
-        kept: [FunctionVersion] = []
+        kept: [FunctionVersion] = [],
+        withDebugLines: Bool = false
     ) {
         beginObject()
         field("name", state.name)
@@ -273,6 +276,7 @@ extension JSONWriter {
         versions += kept.filter { !asked.contains($0.digest) }
         if detail == .all, !versions.isEmpty {
             linesAndFaults(versions.flatMap { $0.lineEntries + $0.failureEntries })
+            if withDebugLines { lines("debug_lines", versions.flatMap(\.debugEntries)) }
         }
         endObject()
     }

@@ -52,7 +52,7 @@ extension Functions {
         do {
             program = try FileManager.default.destinationOfSymbolicLink(atPath: program)
         } catch { parts.log.warning("/proc cannot be read; functions will not start", error) }
-        return FunctionSettings(
+        var settings: FunctionSettings = FunctionSettings(
             program: program,
             engineOverride: ProcessInfo.processInfo.environment["QUELL_WASM_ENGINE"],
             modules: parts.config.functionsFolder,
@@ -60,6 +60,8 @@ extension Functions {
             cacheKey: parts.catalog.clusterKeys.current.derivedKey("function-code-1"),
             loops: parts.config.loops
         )
+        settings.keepsDebugLogs = ProcessInfo.processInfo.environment[Variables.devNode] == "1"
+        return settings
     }
 
     private static func report(_ runtime: FunctionRuntime, _ log: NodeLog) {

@@ -438,6 +438,9 @@ extension AdminRoute: DescribedRoutes {
         default:
             Operation(
                 "List the active functions, their logs, and each version's state on each node.",
+                query: [
+                    Parameter("debug", .flag, "On a node of `quell dev`, add exceptions' messages.")
+                ],
                 answer: .object([
                     "node": .text, "engine": Shape.text.orNull, "functions": .list(.function),
                     "activations": .list(.anyObject), "versions": .list(.anyObject),
@@ -735,7 +738,7 @@ extension Shape {
             "error": text, "calls": count, "overruled": count, "failures": anyObject,
             "log": list(text), "routes": list(text), "image": text, "named_rule": flag,
             "responses_5xx": count, "responses_503": count,
-            "lines": functionLines, "faults": functionFaults,
+            "lines": functionLines, "faults": functionFaults, "debug_lines": functionLines,
         ]
     ).named("FunctionStatus")
     fileprivate static let member = object([

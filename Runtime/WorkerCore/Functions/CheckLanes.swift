@@ -68,7 +68,7 @@ struct CheckLanes {
     private var main = CheckLane()
     private var side = CheckLane()
     /// What serves has said of each item of the shadow's share.
-    private var words: [RuleOutcome] = []
+    private var words: [RuleDecision] = []
     /// For each item of the shadow's share, its place in the main lane.
     private var places: [Int] = []
 
@@ -108,7 +108,7 @@ struct CheckLanes {
                 if checking.serving == nil {
                     let word = Check.decide(item, nowMillis: run.nowMillis)
                     decisions[index] = tightened(decisions[index], by: word)
-                    if isTried { words.append(word == .allow ? .allow : .deny) }
+                    if isTried { words.append(.init(outcome: word == .allow ? .allow : .deny)) }
                 } else {
                     if isTried { places.append(main.indices.count) }
                     if isDetailed {
@@ -144,7 +144,7 @@ struct CheckLanes {
             Self.serve(&main, serving, rule.reasons, run, &decisions, &findings)
         {
             for place in places {
-                words.append(main.call.outcome(place, of: serving.guest.version))
+                words.append(main.call.decision(place, of: serving.guest.version))
             }
         }
         if let trial = checking.trial, !side.indices.isEmpty {

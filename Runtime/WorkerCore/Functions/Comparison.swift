@@ -12,6 +12,13 @@ import FunctionKit
 import Suppression
 import Wire
 
+/// What a version has decided about one message.
+struct RuleDecision {
+    let outcome: RuleOutcome
+    /// From the version's manifest, so it reveals nothing about the message; may be empty.
+    var reason: String = ""
+}
+
 /// One request for a shadow, and the active version's result.
 enum Comparison {
     /// A request to a link.
@@ -19,7 +26,7 @@ enum Comparison {
     /// A request to /f/NAME/, and what the node would make of a reply to it.
     case direct(Request, DirectReply, DirectCaller, (DirectReply) -> CallOutcome)
     /// The messages of one call, and the outcome of each.
-    case checks(CheckCall, [RuleOutcome], tenant: TenantID, nowMillis: UInt64)
+    case checks(CheckCall, [RuleDecision], tenant: TenantID, nowMillis: UInt64)
 
     /// About as much memory as it holds.
     fileprivate var bytes: Int {
@@ -188,14 +195,19 @@ struct Comparisons {
             }
             var (differing, loosened): (Int, Int) = (0, 0)
             for (place, active) in outcomes.enumerated() {
-                let new: RuleOutcome? = isAnswered ? call.outcome(place, of: version) : nil
-                if new?.permits != active.permits { differing += 1 }
-                if new?.permits == true, !active.permits { loosened += 1 }
+                let new: RuleDecision? = isAnswered ? call.decision(place, of: version) : nil
+                if new?.outcome.permits != active.outcome.permits { differing += 1 }
+                if new?.outcome.permits == true, !active.outcome.permits { loosened += 1 }
                 // Mail that neither version governs is no evidence.
                 guard classes.contains(where: { $0.governs(call.streamClass(place)) }) else {
                     continue
                 }
-                counts.compare(active, new, atMillis: nowMillis)
+                counts.compare(
+                    active.outcome,
+                    new?.outcome,
+                    reasons: (active.reason, new?.reason ?? ""),
+                    atMillis: nowMillis
+                )
             }
             guard isAnswered else { return }
             version.tally.compared(outcomes.count, differing: differing, loosened: loosened)
@@ -209,12 +221,17 @@ extension ServedFunction {
 
 extension CheckCall {
     /// What a version has decided about an item.
-    func outcome(_ index: Int, of version: FunctionVersion) -> RuleOutcome {
-        if decision(index) == .allow { return most(index).map { .cap($0) } ?? .allow }
+    func decision(_ index: Int, of version: FunctionVersion) -> RuleDecision {
+        if decision(index) == .allow {
+            return RuleDecision(outcome: most(index).map { .cap($0) } ?? .allow)
+        }
+        let terms: RuleTerms = version.grants.terms
         // A node also postpones for a missing attribute, and for a cap without `state`.
-        let waits: Bool =
-            notBefore(index) != nil || most(index) != nil || missingAttribute(index, version) != nil
-        return waits ? .postpone : .deny
+        if let missing = missingAttribute(index, version) {
+            return RuleDecision(outcome: .postpone, reason: terms.reasonNames[missing.index])
+        }
+        if notBefore(index) != nil || most(index) != nil { return RuleDecision(outcome: .postpone) }
+        return RuleDecision(outcome: .deny, reason: reasonCode(index).flatMap(terms.name) ?? "")
     }
 }
 

@@ -54,6 +54,7 @@ final class ServedVersion {
         guard breaker.permits(sender.number, now: started) || ignoresBreaker else {
             failure = .breakerOpen
             tally.failed(.breakerOpen)
+            guest.version.debugLog?.noteOpenBreaker()
             return nil
         }
         do throws(CallFailure) {
@@ -82,6 +83,7 @@ final class ServedVersion {
         let started: UInt64 = Clock.kernelNanoseconds()
         guard ruleBreakers.permits(key, now: started) else {
             version.tally.failed(.breakerOpen)
+            version.debugLog?.noteOpenBreaker()
             return call.skip(version)
         }
         do throws(CallFailure) {

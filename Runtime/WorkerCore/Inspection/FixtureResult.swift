@@ -16,6 +16,7 @@ struct FixtureResult {
     /// For a rule: each message's outcome, or nil after a crash.
     private var decisions: [RuleOutcome?] = []
     private(set) var controls: Set<String> = []
+    private(set) var hasStrayButton: Bool = false
     /// A predicate, such as "returns 200 and suppresses nothing".
     private(set) var words: String = ""
 
@@ -26,10 +27,11 @@ struct FixtureResult {
             case .checks(var checks, let nowMillis):
                 decisions = Array(repeating: nil, count: checks.count)
                 try guest?.rehearse(&checks, nowMillis: nowMillis)
-                let all: [RuleOutcome] = decisions.indices.map { index in
-                    guest.map { checks.outcome(index, of: $0.version) } ?? .allow
+                let all: [RuleDecision] = decisions.indices.map { index in
+                    guest.map { checks.decision(index, of: $0.version) }
+                        ?? RuleDecision(outcome: .allow)
                 }
-                decisions = all
+                decisions = all.map { $0.outcome }
                 words = "decides " + all.map(FixtureResult.words).joined(separator: ", ")
             case .request(let request):
                 if kind == .http, let guest {
@@ -75,7 +77,8 @@ struct FixtureResult {
     }
 
     private mutating func finish(_ response: Response, _ request: Request, _ lines: [String]) {
-        controls = FormControls(response, to: request).all
+        let forms: FormControls = FormControls(response, to: request)
+        (controls, hasStrayButton) = (forms.all, forms.hasStrayButton)
         var list: [String] = lines.prefix(Limits.shownSuppressionsCount).map { "`\($0)`" }
         if lines.count > list.count { list.append("\(lines.count - list.count) more") }
         words =
@@ -83,9 +86,10 @@ struct FixtureResult {
             + (list.isEmpty ? "nothing" : list.joined(separator: ", "))
     }
 
-    private static func words(_ outcome: RuleOutcome) -> String {
-        guard case .cap(let most) = outcome else { return "`\(outcome.word)`" }
-        return "`at most \(most)`"
+    private static func words(_ decision: RuleDecision) -> String {
+        if case .cap(let most) = decision.outcome { return "`at most \(most)`" }
+        let reason: String = decision.reason.isEmpty ? "" : " with the reason `\(decision.reason)`"
+        return "`\(decision.outcome.word)`" + reason
     }
 
     /// Whether both succeeded or both did not.

@@ -27,6 +27,8 @@ struct FormControls {
 
     /// `optOut`, `scope=all`, `undo`, and `choice=` with each value.
     private(set) var all: Set<String> = []
+    /// Some button does not post to the page's own URL.
+    private(set) var hasStrayButton: Bool = false
 
     init(_ response: Response, to request: Request) {
         guard response.contentType.holds(ignoringCase: "text/html", at: 0) else { return }
@@ -50,7 +52,10 @@ struct FormControls {
             let action: String = button["formaction"] ?? form[0]["action"] ?? ""
             guard button[word: "formmethod"] ?? form[0][word: "method"] == "post",
                 FormControls.isOwnURL(action.prefix { $0 != "#" }, of: request)
-            else { continue }
+            else {
+                hasStrayButton = true
+                continue
+            }
             let hasChoices: Bool = !action.contains("?") || action.contains("?preferences")
             post(inputs + [button], toLink: request.outcome != .direct, hasChoices: hasChoices)
         }

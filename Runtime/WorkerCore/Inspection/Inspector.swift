@@ -76,6 +76,10 @@ package struct Inspector {
         _ name: String,
         _ title: String
     ) -> [OutcomeChange]? {
+        // A node never gives a page's own form to the built-in page, so that has no response to it.
+        if active == nil, case .request(let request) = rehearsal.input, request.isOwnForm {
+            return []
+        }
         guard let was = FixtureResult(rehearsal, on: active, of: kind),
             let now = FixtureResult(rehearsal, on: new, of: kind)
         else { return nil }
@@ -95,9 +99,12 @@ package struct Inspector {
                 let names: [String] = controls.sorted().map { "`\(LogRing.shown($0.utf8))`" }
                 return names.isEmpty ? nil : "\(verb) \(names.joined(separator: ", "))"
             }
+            let advice: String =
+                now.hasStrayButton ? "; a form must post its fields to the page's own URL" : ""
+            let other: String = active == nil ? "the built-in page" : "the active version"
             let detail: String =
-                "on \(title), the new version \(changes.joined(separator: ", and ")); a form must "
-                + "post its fields to the page's own URL"
+                "on \(title), unlike \(other), the new version "
+                + changes.joined(separator: ", and ") + advice
             found.append(VersionInspection.Finding(.form, fixture: name, detail))
         }
         let lacking: String? = [new, active].compactMap { rehearsal.missingInput(of: $0?.version) }

@@ -13,6 +13,8 @@ package struct Difference: Sendable {
     package var count: Int64 = 0
     /// An example, which holds no value from traffic.
     package var example: String = ""
+    /// For a rule, the declared reason that the example names; may be empty.
+    package var reason: String = ""
 }
 
 /// What the stored versions show without traffic.
@@ -100,7 +102,13 @@ extension Difference {
                 "returned \($0) with \(stored) suppression\(stored == 1 ? "" : "s")"
             }
         }
-        guard let active = result("active") else { return }
+        guard let active = result("active") else {
+            // Only a rule has no status.
+            reason = call["field"] ?? ""
+            let version: String = direction == "less" ? "active" : "new"
+            if !reason.isEmpty { example += ": the \(version) version gave the reason `\(reason)`" }
+            return
+        }
         example += ": the active version \(active), and the new one \(result("new") ?? "crashed")"
         guard let field = call["field"] else { return }
         example +=

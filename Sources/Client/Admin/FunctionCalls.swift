@@ -243,6 +243,8 @@ public struct FunctionRow: Sendable {
     public let log: [LogRow]
     /// Ways in which its calls fail.
     public let faults: [FaultRow]
+    /// Its exceptions with their messages, if they were requested from a node of `quell dev`.
+    package let debugLog: [LogRow]
     /// Its paths beside `/f/NAME/`.
     public let routes: [String]
 
@@ -259,6 +261,7 @@ public struct FunctionRow: Sendable {
         isCounted = json["calls"] != nil
         log = (json["lines"] ?? json["log"])?.array?.compactMap(LogRow.init) ?? []
         faults = json["faults"]?.array?.compactMap(FaultRow.init) ?? []
+        debugLog = json["debug_lines"]?.array?.compactMap(LogRow.init) ?? []
         routes = json["routes"]?.array?.compactMap(\.string) ?? []
     }
 
@@ -609,6 +612,15 @@ extension QuellClient {
             guard let more = try? other.ask(Request(.get, "/v1/functions")) else { continue }
             json = json.addingCaches(of: more)
         }
+        return try functionListing(json)
+    }
+
+    /// The same as `functions`, with each function's `debugLog`.
+    package func functionsWithDebugLogs() throws(ClientError) -> FunctionListing {
+        try functionListing(try ask(Request(.get, "/v1/functions", query: [("debug", "true")])))
+    }
+
+    private func functionListing(_ json: JSONValue) throws(ClientError) -> FunctionListing {
         guard let functions = json["functions"]?.array, let versions = json["versions"]?.array,
             let node = json["node"]?.string
         else { throw unexpected("functions") }

@@ -18,15 +18,21 @@ public struct ShadowTally: Equatable, Sendable {
         public var activeCount: UInt32 = 0
         /// The number of the shadow's suppressions.
         public var newCount: UInt32 = 0
-        /// The field in which a suppression differs or for which the node refuses it; may be empty.
+        /// The field in which a suppression differs or for which the node refuses it, or the
+        /// reason that a rule's manifest declares for the stricter decision; may be empty.
         public var field: String = ""
+
+        /// An example with a field tells the author more, even if it is later.
+        fileprivate func isBetter(than other: Example) -> Bool {
+            field.isEmpty == other.field.isEmpty ? atMillis < other.atMillis : !field.isEmpty
+        }
     }
 
     /// The outcomes that differ in one kind.
     public struct Difference: Equatable, Sendable {
         /// Their number.
         public var count: UInt64
-        /// The earliest of them.
+        /// An early one, if possible with a field.
         public var example: Example
     }
 
@@ -90,13 +96,28 @@ public struct ShadowTally: Equatable, Sendable {
     }
 
     /// Counts one message; `new` is nil if the shadow crashed.
-    public mutating func compare(_ active: RuleOutcome, _ new: RuleOutcome?, atMillis: UInt64) {
+    public mutating func compare(
+        _ active: RuleOutcome,
+        _ new: RuleOutcome?,
+        reasons: (active: String, new: String) = ("", ""),
+        atMillis: UInt64
+    ) {
         calls += 1
         outcomes += 1
         if active != .allow || new ?? .allow != .allow { actingCalls += 1 }
         guard let change = new.map(active.change) ?? .fails else { return }
         changed += 1
-        count(change, Example(atMillis: atMillis))
+        let reason: String =
+            switch change.direction {
+            case .less: reasons.active
+            case .more: reasons.new
+            case .fails, .other: ""
+            }
+        let example: Example = Example(atMillis: atMillis, field: reason)
+        count(change, example)
+        if let known = differences[change]?.example, example.isBetter(than: known) {
+            differences[change]?.example = example
+        }
     }
 
     private mutating func count(_ change: OutcomeChange, _ example: @autoclosure () -> Example) {
@@ -107,10 +128,9 @@ public struct ShadowTally: Equatable, Sendable {
     public mutating func add(_ other: ShadowTally) {
         for total in ShadowTally.totals { self[keyPath: total] &+= other[keyPath: total] }
         differences.merge(other.differences) { own, other in
-            let isEarlier: Bool = own.example.atMillis <= other.example.atMillis
-            return Difference(
+            Difference(
                 count: own.count &+ other.count,
-                example: isEarlier ? own.example : other.example
+                example: other.example.isBetter(than: own.example) ? other.example : own.example
             )
         }
     }

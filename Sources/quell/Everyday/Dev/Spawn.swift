@@ -28,7 +28,7 @@ enum Spawn {
             return try ChildProcess.start(
                 command[0],
                 arguments: command,
-                environment: inherited,
+                environment: inherited + ["\(Variables.devNode)=1"],
                 streams: .appending(to: logPath),
                 inNewSession: true
             )

@@ -39,12 +39,19 @@ struct ComparisonVerdict {
     private let inspection: Inspection
     private let accepted: Set<String>
     private let minCalls: Int64
+    private let guardsTables: Bool
     private(set) var counts: ShadowCounts = ShadowCounts()
     /// The time since the end of the comparison; negative before it.
     private var overtime: Duration = .seconds(-1)
     private var silentSince: [String: Duration] = [:]
 
-    init(_ inspection: Inspection, acceptance: Acceptance?, minCalls: Int64) {
+    init(
+        _ inspection: Inspection,
+        acceptance: Acceptance?,
+        minCalls: Int64,
+        guardsTables: Bool = false
+    ) {
+        self.guardsTables = guardsTables
         self.inspection = inspection
         self.minCalls = minCalls
         accepted = acceptance.flatMap { $0.pair == inspection.pair ? $0.kinds : nil } ?? []
@@ -155,7 +162,7 @@ struct ComparisonVerdict {
             [.fixture, .tables].contains(permission(for: $0))
         }
         // One outcome can differ in two ways.
-        let changed: Int64 = min(counts.changed, limited.reduce(0) { $0 + $1.count })
+        let changed: Int64 = min(counts.changed, limited.total)
         if changed * 5 > counts.outcomes {
             refused += limited
             objections.append(
@@ -163,7 +170,39 @@ struct ComparisonVerdict {
                     + "more than a fifth"
             )
         }
+        for excess in tableExcesses where guardsTables {
+            refused += excess.differences
+            objections.append("with its new tables, it \(excess.words)")
+        }
         return (Set(refused.map(\.kind)), objections)
+    }
+
+    /// What `--guard-tables` refuses.
+    private var tableExcesses: [StoppedMessages.Excess] {
+        StoppedMessages(counts).excesses.filter { excess in
+            excess.differences.contains { permission(for: $0) == .tables }
+        }
+    }
+
+    /// The lines to print before the result, once the comparison has ended.
+    var remarks: [String] {
+        guard counts.calls > 0 else {
+            return inspection.changesOnlyTables
+                ? ["warning: no call was compared, so traffic has not tested the new tables"] : []
+        }
+        guard inspection.isRule else { return [] }
+        let stopped: StoppedMessages = StoppedMessages(counts)
+        var lines: [String] = [stopped.words]
+        for excess in tableExcesses where !guardsTables {
+            lines.append(
+                "warning: with its new tables, the version \(excess.words); --guard-tables would "
+                    + "refuse it"
+            )
+        }
+        if inspection.changesOnlyTables, let warning = stopped.capWarning {
+            lines.append("warning: " + warning)
+        }
+        return lines
     }
 
     /// The calls that count as evidence; two versions that both fail prove nothing.

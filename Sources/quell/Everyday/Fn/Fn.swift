@@ -92,6 +92,12 @@ struct BuiltFunction {
         seconds = ProcessInfo.processInfo.systemUptime - started
     }
 
+    /// For the commands that upload nothing, and so still succeed.
+    fileprivate func warnOfManifest() {
+        guard let problem = project.manifestProblem(for: wasm) else { return }
+        note("warning: nodes will refuse this version: \(problem)")
+    }
+
     /// What `wasm` holds.
     var format: String { project.entry == nil ? "wasm" : "JavaScript" }
 
@@ -267,6 +273,7 @@ struct FnBuild: ParsableCommand {
 
     func run() throws {
         let built = try BuiltFunction(try folder.project())
+        built.warnOfManifest()
         // Only the engine finds a syntax error in a file that esbuild has not seen.
         if built.project.entry != nil { _ = try built.tried(withTests: false) }
         let packed = try built.packed(nil)
@@ -310,6 +317,7 @@ struct FnTest: ParsableCommand {
 
     func run() throws {
         let built = try BuiltFunction(try folder.project())
+        built.warnOfManifest()
         var reports = try built.tried()
         for (at, report) in reports.enumerated() where strict {
             reports[at].problem = report.problem ?? report.warnings.first

@@ -56,7 +56,8 @@ struct ShadowComparison {
         var verdict: ComparisonVerdict = ComparisonVerdict(
             inspection,
             acceptance: watch.options.accept,
-            minCalls: watch.options.minCalls ?? 5
+            minCalls: watch.options.minCalls ?? 5,
+            guardsTables: watch.options.guardTables
         )
         if let pair = watch.options.accept?.pair, pair != inspection.pair {
             note("note: ignoring --accept, which was made for another pair of versions")
@@ -90,7 +91,18 @@ struct ShadowComparison {
             }
         )
         if result.outcome != .promoted { note(verdict.counts.summary) }
+        for line in verdict.remarks { note(line) }
+        if result.outcome == .unhealthy { printFailures() }
         try watch.conclude(started.generation, result)
+    }
+
+    /// Names each place at which the shadow failed, but not the request, because CI logs show it.
+    private func printFailures() {
+        // The refusal also points to `quell fn logs`, which reports any error.
+        guard let round = try? FnLogs.poll(packed.name, doors) else { return }
+        let faults: [FaultRow] = round.logs.values.flatMap(\.faults)
+        let causes: [String] = faults.filter { $0.digest == packed.digest }.map(FnLogs.cause)
+        for cause in Set(causes).sorted() { note("the new version failed: \(cause)") }
     }
 
     /// Activates a version that can have no shadow, unless its inspection has found a difference.
@@ -119,7 +131,8 @@ struct ShadowComparison {
     /// Prints each finding, one example of each kind in traffic, and the absent nodes, once each.
     private func printNews(of verdict: ComparisonVerdict, _ printed: inout Set<String>) {
         for difference in verdict.differences {
-            let key: String = difference.kind + (difference.count > 0 ? "" : difference.example)
+            let key: String =
+                difference.kind + (difference.count > 0 ? difference.reason : difference.example)
             guard printed.insert(key).inserted else { continue }
             let permission: ComparisonVerdict.Permission? = verdict.permission(for: difference)
             let label: String = permission.map { "permitted (\($0.rawValue))" } ?? "difference"

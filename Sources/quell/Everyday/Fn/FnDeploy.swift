@@ -378,8 +378,9 @@ struct FnDeploy: ParsableCommand {
             With --compare, the command runs the version as a shadow on all nodes, compares what \
             both versions store and decide, and then promotes or ends it. Stopping more mail needs \
             a fixture that shows it. Stopping less, or changing over a fifth of the suppressions \
-            or decisions, needs --accept. Exit code 1: a difference has not passed. 75: calls or \
-            reports were missing.
+            or decisions, needs --accept. A change of a rule's tables alone may stop less; add \
+            --guard-tables to limit how much. Exit code 1: a difference has not passed. 75: calls \
+            or reports were missing.
 
             With --watch, the command runs a canary (10% unless --canary is given), and then \
             promotes or ends it. Exit code 1: the canary was unhealthy. 75: it had too few calls, \
@@ -388,6 +389,7 @@ struct FnDeploy: ParsableCommand {
             EXAMPLE
               quell fn deploy greet --json
               quell fn deploy greet --compare 5m
+              quell fn deploy block-list --compare 5m --guard-tables
               quell fn deploy greet/.build/greet.qfn
               quell fn deploy greet --canary 10 --message "Shorter page"
               quell fn deploy greet --watch 5m --region eu
@@ -691,6 +693,8 @@ extension BuiltFunction {
                 "\(project.folder)/\(report.name): \(problem); nothing was deployed"
             )
         }
+        // The exit code is that of a node's refusal.
+        if let problem = project.manifestProblem(for: wasm) { throw Failure(.usage, problem) }
         return try packed(deployerKey, message: message, tenant: tenant, name: name)
     }
 }

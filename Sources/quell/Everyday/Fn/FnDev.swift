@@ -17,8 +17,10 @@ struct FnDev: ParsableCommand {
         abstract: "Build, test and deploy a function each time you save a file.",
         discussion: """
             Use this with a local cluster. If the build or a fixture fails, the active version \
-            keeps serving. The command prints each call that fails, because the previous version \
-            may answer in its place. Press Ctrl-C to exit; the last deployed version stays active.
+            keeps serving. The command prints the function's log lines and failed calls on \
+            standard error. With the nodes of `quell dev`, it adds each exception's message, \
+            except for a rule that sees addresses. Press Ctrl-C to exit; the last deployed version \
+            stays active.
 
             EXAMPLE
               quell dev --detach
@@ -38,9 +40,9 @@ struct FnDev: ParsableCommand {
         var seen: [String] = []
         var done = 0
         var hasDeployed: Bool = false
-        var failures: FailedCalls?
+        var output: HandlerOutput?
         while rounds == 0 || done < rounds {
-            seen = awaitChange(from: seen, printing: &failures)
+            seen = awaitChange(from: seen, printing: &output)
             done += 1
             do throws(Failure) {
                 let built = try BuiltFunction(try folder.project())
@@ -55,7 +57,7 @@ struct FnDev: ParsableCommand {
                         isForced: true
                     ).report(doors, isDryRun: false)
                 }
-                if failures?.name != packed.name { failures = FailedCalls(packed.name, doors) }
+                if output?.name != packed.name { output = HandlerOutput(packed.name, doors) }
                 let deployment = try Deployer(doors).deploy(packed)
                 hasDeployed = true
                 let digest = String(packed.digest.prefix(12))
@@ -70,13 +72,13 @@ struct FnDev: ParsableCommand {
     }
 
     /// Returns the folder's state once it differs from `seen`.
-    private func awaitChange(from seen: [String], printing failures: inout FailedCalls?) -> [String]
+    private func awaitChange(from seen: [String], printing output: inout HandlerOutput?) -> [String]
     {
         var now: [String] = seen
         for (number, _) in Polling(every: .milliseconds(200)).enumerated() {
             now = state()
             if now != seen { break }
-            if number.isMultiple(of: 3) { for line in failures?.news() ?? [] { note(line) } }
+            if number.isMultiple(of: 2) { output?.printNews() }
         }
         return now
     }
@@ -107,37 +109,5 @@ struct FnDev: ParsableCommand {
             }
         }
         return lines.sorted()
-    }
-}
-
-/// The failed calls of a function since `fn dev` first deployed it.
-private struct FailedCalls {
-    let name: String
-    private let doors: Endpoints
-    /// The lines of each node's last response, which include a count.
-    private var seen: [String: Set<String>] = [:]
-    private var reverted: String?
-
-    init(_ name: String, _ doors: Endpoints) {
-        self.name = name
-        self.doors = doors
-        _ = news()
-    }
-
-    /// A line for each failure that is new since the last call.
-    mutating func news() -> [String] {
-        // The next deploy reports a cluster that cannot be reached.
-        guard let round = try? FnLogs.poll(name, doors), !round.logs.isEmpty else { return [] }
-        var lines: [String] = []
-        for (key, log) in round.logs {
-            let all: [String] = log.faults.map { "\(log.node): \(FnLogs.wordings(of: $0).plain)" }
-            lines += all.filter { seen[key]?.contains($0) != true }
-            seen[key] = Set(all)
-        }
-        if let digest = round.reverted, digest != reverted {
-            lines.append("version \(digest.prefix(12)) was rolled back; an earlier save serves")
-        }
-        reverted = round.reverted
-        return lines
     }
 }

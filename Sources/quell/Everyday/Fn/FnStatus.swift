@@ -308,7 +308,12 @@ extension FnStatus {
             if row.trial?.kind == "shadow", report.digest == row.trial?.digest {
                 let compared: String = "\(report.compared) compared"
                 words.append(compared + Terminal.words(" with the active version", piped: ""))
-                words.append(Terminal.outputCount(report.differing, "differs", "differ"))
+                words.append(
+                    Terminal.words(
+                        Terminal.count(report.differing, "response differs", "responses differ"),
+                        piped: "\(report.differing) differ"
+                    )
+                )
                 if report.loosened > 0 || !Terminal.isInteractive {
                     let more: String = Terminal.words(
                         "mail that the active version denies",
@@ -339,6 +344,15 @@ extension FnStatus {
             print("\nCalls of \(row.name) on each node since the last deploy or rollback:")
         }
         table.write()
+        if Terminal.isInteractive, row.trial?.kind == "shadow",
+            listed.contains(where: { $0.digest == row.trial?.digest && $0.differing > 0 })
+        {
+            print(
+                "A response also differs if only its wording, a header or a tag does, which "
+                    + "changes no outcome.\n"
+                    + "A rule's response differs if only one version lets the message pass."
+            )
+        }
         if !connected.isEmpty {
             note(
                 "note: connected, but without counts of the active version of \(row.name): "
@@ -368,8 +382,12 @@ struct FnLogs: ParsableCommand {
         let node: String
         let at: String
         let text: String
-        /// Tells lines apart that say the same at one time.
-        let source: String
+        /// The version that wrote it.
+        let digest: String
+        /// Tells lines apart that say the same at one time; nil for a failure.
+        var number: Int64?
+
+        var version: String { String(digest.prefix(12)) }
     }
 
     /// What one node has of the function's log.
@@ -377,6 +395,7 @@ struct FnLogs: ParsableCommand {
         let node: String
         let rows: [LogRow]
         let faults: [FaultRow]
+        var debugRows: [LogRow] = []
     }
 
     /// The result of asking all nodes once.
@@ -428,20 +447,22 @@ struct FnLogs: ParsableCommand {
                 print(JSONText.object([("name", .text(name)), ("lines", .list(all.map(json)))]))
             } else {
                 var table: Table = Table(
-                    ["Node", "Time", "Message"],
+                    ["Node", "Time", "Version", "Message"],
                     empty: "\(name) has no recent log lines."
                 )
                 for line in all {
-                    // `note` is the level of `console.log`.
-                    let message: String = String(line.text.trimmingPrefix("note "))
-                    table.add([line.node, Table.time(line.at), message], piped: text(line))
+                    table.add(
+                        [line.node, Table.time(line.at), line.version, FnLogs.message(line.text)],
+                        piped: text(line)
+                    )
                 }
                 table.write()
                 if Terminal.isInteractive, round.logs.values.contains(where: { !$0.faults.isEmpty })
                 {
                     print(
-                        "Nodes keep no request or exception text, which may be personal data. To "
-                            + "see the exception, add a fixture and run `quell fn test`."
+                        "The log has no request or exception text, which may be personal data. To "
+                            + "see the exception, use `quell fn dev`, or add a fixture and run "
+                            + "`quell fn test`."
                     )
                 }
             }
@@ -461,17 +482,18 @@ struct FnLogs: ParsableCommand {
                 let before: Log? = shown.updateValue(log, forKey: key)
                 let known: Set<Line> = Set(before.map(lines) ?? [])
                 fresh += lines(log).filter { !known.contains($0) }
-                let count: Int64 = droppedCount(between: before?.rows ?? [], and: log.rows)
-                guard count > 0 else { continue }
-                note("note: dropped \(count) \(count == 1 ? "line" : "lines") from \(log.node)")
+                FnLogs.noteDropped(between: before?.rows ?? [], and: log.rows, on: log.node)
             }
             write(fresh)
         }
     }
 
-    /// How many lines a node discarded between two responses; each version numbers its lines.
-    private func droppedCount(between old: [LogRow], and new: [LogRow]) -> Int64 {
-        Dictionary(grouping: new, by: \.digest).reduce(0) { count, version in
+    /// A line as a person reads it, without the level of `console.log`.
+    static func message(_ text: String) -> String { String(text.trimmingPrefix("note ")) }
+
+    /// Reports the lines that a node discarded between two responses; each version numbers its own.
+    static func noteDropped(between old: [LogRow], and new: [LogRow], on node: String) {
+        let count: Int64 = Dictionary(grouping: new, by: \.digest).reduce(0) { count, version in
             guard let first = version.value.first else { return count }
             let last: LogRow? = old.last { $0.digest == version.key }
             // After a restart, the numbers begin at 1 again.
@@ -479,10 +501,11 @@ struct FnLogs: ParsableCommand {
                 last.map { first.number <= $0.number && first.at > $0.at } ?? true
             return count + max(0, first.number - 1 - (isRestarted ? 0 : last?.number ?? 0))
         }
+        if count > 0 { note("note: dropped \(Terminal.count(count, "line")) from \(node)") }
     }
 
     /// Asks each node that can be reached, and through them the other nodes.
-    static func poll(_ name: String, _ doors: Endpoints) throws -> Round {
+    static func poll(_ name: String, _ doors: Endpoints, debugs: Bool = false) throws -> Round {
         var round: Round = Round()
         var caches: [String: CacheLogRow] = [:]
         var members: Set<String> = []
@@ -492,7 +515,7 @@ struct FnLogs: ParsableCommand {
             let listing: FunctionListing
             do throws(ClientError) {
                 client = try QuellClient(address: address, key: doors.key)
-                listing = try client.functions()
+                listing = try debugs ? client.functionsWithDebugLogs() : client.functions()
             } catch {
                 switch error {
                 case .unreachable, .refused(status: 503, _, _): continue
@@ -508,7 +531,8 @@ struct FnLogs: ParsableCommand {
             round.logs[listing.node] = Log(
                 node: listing.node,
                 rows: own?.log ?? [],
-                faults: own?.faults ?? []
+                faults: own?.faults ?? [],
+                debugRows: own?.debugLog ?? []
             )
             round.unreported.formUnion(listing.activations.first?.unreported ?? [])
             round.reverted = listing.activations.first { $0.name == name }?.reverted
@@ -544,9 +568,9 @@ struct FnLogs: ParsableCommand {
     }
 
     private func lines(_ log: Log) -> [Line] {
-        log.faults.map { Line(node: log.node, at: $0.last, text: words($0), source: $0.digest) }
+        log.faults.map { Line(node: log.node, at: $0.last, text: words($0), digest: $0.digest) }
             + log.rows.map {
-                Line(node: log.node, at: $0.at, text: $0.text, source: "\($0.digest) \($0.number)")
+                Line(node: log.node, at: $0.at, text: $0.text, digest: $0.digest, number: $0.number)
             }
     }
 
@@ -556,11 +580,14 @@ struct FnLogs: ParsableCommand {
             .map(\.element)
     }
 
-    private func text(_ line: Line) -> String { "\(line.node)\t\(line.at)\t\(line.text)" }
+    private func text(_ line: Line) -> String {
+        "\(line.node)\t\(line.at)\t" + Terminal.words(line.version + "\t", piped: "") + line.text
+    }
 
     private func json(_ line: Line) -> String {
         JSONText.object([
             ("node", .text(line.node)), ("at", .text(line.at)), ("line", .text(line.text)),
+            ("digest", .text(line.digest)),
         ])
     }
 
@@ -571,10 +598,15 @@ struct FnLogs: ParsableCommand {
         return look.json ? released : Terminal.words(plain, piped: released)
     }
 
+    /// What went wrong and where, without anything from the request.
+    static func cause(of fault: FaultRow) -> String {
+        fault.detail
+            ?? FaultNames.words(fault.cause, fault.places, FaultNames(digest: fault.digest))
+    }
+
     static func wordings(of fault: FaultRow) -> (plain: String, released: String) {
-        let names = FaultNames(digest: fault.digest)
         let times = fault.count == 1 ? "once" : "\(fault.count) times"
-        let what: String = fault.detail ?? FaultNames.words(fault.cause, fault.places, names)
+        let what: String = cause(of: fault)
         let version: Substring = fault.digest.prefix(12)
         let released: String = "fault \(what); \(times) in \(version); first by \(fault.request)"
         let plain: String =

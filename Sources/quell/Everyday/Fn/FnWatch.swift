@@ -22,6 +22,14 @@ struct RolloutOptions: ParsableArguments {
         help: "Intended differences, as a refusal of --compare prints them: KIND,KIND@HASH."
     )
     var accept: Acceptance?
+    @Flag(
+        name: .long,
+        help: """
+            With --compare, refuse tables with which a rule loses over half of the messages that \
+            it stops, or stops more than twice as many. (default: only warn)
+            """
+    )
+    var guardTables: Bool = false
     @Option(name: .long, help: "Run the canary only on the nodes of this region.")
     var region: String?
     @Option(
@@ -52,6 +60,7 @@ struct RolloutOptions: ParsableArguments {
             )
         }
         if accept != nil, compare == nil { throw ValidationError("--accept needs --compare") }
+        if guardTables, compare == nil { throw ValidationError("--guard-tables needs --compare") }
     }
 }
 
