@@ -183,6 +183,59 @@ package enum ScriptTemplates {
         )
     }
 
+    // Both have the buttons of the built-in page, with which `--compare` compares a first version.
+    private static let unsubscribeForms: String = """
+            const stopAll = html`<form method="post">
+              <input type="hidden" name="confirm" value="1">
+              <button name="scope" value="all">Stop all mail from ${link.tenant}</button>
+            </form>`;
+            if (["confirmed", "confirmed-all", "chosen"].includes(link.outcome)) {
+              return new Response(html`<!doctype html>
+                <title>Unsubscribed</title>
+                ${clickDelay}
+                <p>You are unsubscribed.</p>
+                ${link.outcome === "confirmed" && stopAll}
+                <form method="post">
+                  <button name="undo" value="${link.undoToken}">Undo</button>
+                </form>`);
+            }
+            const list = link.topicTitle ?? link.streamTitle ?? link.tenant;
+            return new Response(html`<!doctype html>
+              <title>Unsubscribe</title>
+              ${request.method === "POST" && clickDelay}
+              ${link.outcome === "undone" && html`<p>Your unsubscribe was undone.</p>`}
+              ${link.outcome === "undo-refused" && html`<p>It is too late to undo.</p>`}
+              <form method="post">
+                <button name="confirm" value="1">Unsubscribe from ${list}</button>
+              </form>
+              ${stopAll}`);
+        """
+    private static let preferenceForms: String = """
+            if (["confirmed", "confirmed-all", "chosen"].includes(link.outcome)) {
+              return new Response(html`<!doctype html>
+                <title>Preferences</title>
+                ${clickDelay}
+                <p>Your choice is saved.</p>
+                <form method="post">
+                  <button name="undo" value="${link.undoToken}">Undo</button>
+                </form>`);
+            }
+            const { choices, canPause } = link.state;
+            return new Response(html`<!doctype html>
+              <title>Preferences</title>
+              ${request.method === "POST" && clickDelay}
+              ${link.outcome === "undone" && html`<p>Your choice was undone.</p>`}
+              ${link.outcome === "undo-refused" && html`<p>It is too late to undo.</p>`}
+              <form method="post">
+                ${choices.map(({ id, title }) =>
+                  html`<label><input type="checkbox" name="topic" value="${id}"> ${title}</label>`)}
+                ${choices.length > 0
+                  && html`<button name="choice" value="topics">Stop these topics</button>`}
+                ${canPause && html`<button name="choice" value="pause">Pause for 30 days</button>`}
+                <button name="choice" value="all">Unsubscribe from ${link.tenant}</button>
+              </form>`);
+        """
+
     private static func page(_ kind: String) -> Template {
         Template(
             manifest: """
@@ -201,15 +254,11 @@ package enum ScriptTemplates {
                     if (link.outcome === "bad-token") {
                       return new Response(html`<p>This link is not valid.</p>`, { status: 404 });
                     }
-                    const optOuts = ["one-click", "confirmed", "confirmed-all", "chosen"];
-                    if (optOuts.includes(link.outcome)) {
-                      return new Response(html`<p>You are unsubscribed.</p>`);
-                    }
-                    return new Response(html`<!doctype html>
-                      <title>Unsubscribe</title>
-                      <form method="post">
-                        <button name="confirm" value="1">Unsubscribe from ${link.tenant}</button>
-                      </form>`);
+                    if (link.outcome === "one-click") return new Response("You are unsubscribed.");
+                    // A result ignores the second click of a double click, which could press Undo.
+                    const clickDelay = html`<style>@keyframes wait{from,to{pointer-events:none}}
+                      body{animation:wait .7s}</style>`;
+                \(kind == "preferences" ? preferenceForms : unsubscribeForms)
                   },
                 """,
             test: """

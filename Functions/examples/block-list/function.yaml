@@ -12,6 +12,9 @@ tables:
   - name: domains
     file: lists/domains.txt
     keys: domain
+  - name: additions
+    file: lists/additions.txt    # your own addresses, which no download replaces
+    keys: address
   - name: exceptions
     file: lists/exceptions.txt   # your own corrections to a downloaded list of domains
     keys: domain
@@ -19,6 +22,8 @@ tables:
 smoke:
   - request: fixtures/person.http
     expect: fixtures/person.txt
+  - request: fixtures/added.http   # a first `--compare` needs a denial with `expect`
+    expect: fixtures/added.txt
   # Put an entry of your own lists into each of these, so that `--compare` sees both denials.
   # Fixtures are deployed as plain text, so do not use a real person's address. They have no
   # `expect`, because a download may drop the entry.

@@ -17,4 +17,4 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: curl --fail --silent --show-error --location --output lists/addresses.csv "$LIST_URL"
-      - run: quell fn deploy . --compare 5m
+      - run: quell fn deploy . --compare 5m --guard-tables

@@ -192,6 +192,7 @@ def test_a_crash_ends_the_comparison_at_once(site, tmp_path):
     with site.comparing(hook(tmp_path, "e.list.trim();" + STORE), time="1h") as job:
         site.send_events("stop", calls=1)
     assert job.returncode == 1 and "accept" not in job.result, job.said
+    assert "the new version failed: TypeError at src/index.js:3" in job.said
     assert site.row()["digest"] == good and site.has_every_opt_out()
 
 
@@ -223,6 +224,32 @@ def test_a_nightly_table_passes_unless_it_is_cut_short(site, tmp_path):
     assert job.returncode == 0 and "deny_to_allow" in job.said, job.said
     done = site.quietly(download(range(5, 55)))
     assert done.returncode == 1 and json.loads(done.stdout)["accept"].startswith("table@"), done
+
+
+def test_a_wrong_list_of_the_right_size(site, tmp_path):
+    """It ends every denial, which is a tenth of the mail."""
+    folder = example(tmp_path, "block-list")
+
+    def download(name):
+        rows = "".join(f"{name}{number}@example.net\n" for number in range(10))
+        (folder / "lists" / "addresses.csv").write_text(rows)
+        return folder
+
+    def compare(*flags):
+        with site.comparing(download("other"), "--guard-tables", *flags) as job:
+            batch = [f"reader{number}@example.net" for number in range(100)]
+            eventually(lambda: Api(site.edge[1]).check_many(batch)
+                       and site.row("block-list")["comparison"]["changed"], "a change", every=0.3)
+        return job
+    good = site.activate(download("reader"))
+    job = compare()
+    assert job.returncode == 1 and site.row("block-list")["digest"] == good, job.said
+    assert re.search(r"stopped [1-9]\d*0 messages, and the new one 0\n", job.said), job.said
+    assert "the active version gave the reason `blocked_address`" in job.said
+    assert "reader" not in job.said
+    assert compare("--accept", job.result["accept"]).returncode == 0
+    done = site.quietly(download("reader"), "--guard-tables")
+    assert done.returncode == 0 and "warning: no call was compared" in done.stderr, done
 
 
 @pytest.mark.slow

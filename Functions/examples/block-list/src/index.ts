@@ -3,6 +3,7 @@
 import type { Message, Verdict } from "quell";
 
 const addresses = new LookupTable("addresses");
+const additions = new LookupTable("additions");
 const domains = new LookupTable("domains");
 const exceptions = new LookupTable("exceptions");
 
@@ -12,7 +13,7 @@ const COUNTRY_SUFFIX =
 
 export default {
   check({ address }: Message): Verdict {
-    if (addresses.has(address)) return { deny: "blocked_address" };
+    if (addresses.has(address) || additions.has(address)) return { deny: "blocked_address" };
     for (let rest = address.domain, dot; (dot = rest.indexOf(".")) >= 0; ) {
       if (exceptions.has(rest)) break;
       if (domains.has(rest) && (rest === address.domain || !COUNTRY_SUFFIX.test(rest))) {

@@ -41,6 +41,10 @@ const survey = (link: Link): Html => html`<form method="post">
   <label>Comment <input name="comment" maxlength="300"></label>
   <button>Send</button>
 </form>
+${link.outcome === "confirmed" && html`<form method="post">
+  <input type="hidden" name="confirm" value="1">
+  <button name="scope" value="all">Stop all mail from ${link.tenant}</button>
+</form>`}
 <form method="post"><button name="undo" value="${link.undoToken}">Undo</button></form>`;
 
 export default {

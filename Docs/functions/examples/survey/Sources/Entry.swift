@@ -22,10 +22,19 @@ func survey(_ request: Request, _ context: inout Context) -> Response {
     }
     guard request.outcome != .page, request.outcome != .undone, request.outcome != .undoRefused
     else {
-        return page(200, "Unsubscribe?", button)
+        return page(200, "Unsubscribe?", button, stopAll)
     }
     let isAnswered = !why.isEmpty && context.attach(feedback: why)
-    return page(200, "You are unsubscribed", isAnswered ? "" : question)
+    let wider: StaticString = request.outcome == .confirmed ? stopAll : ""
+    return page(
+        200,
+        "You are unsubscribed",
+        isAnswered ? "" : question,
+        wider,
+        #"<form method="post"><button name="undo" value=""#,
+        Response.undoPlace,
+        #"">Undo</button></form>"#
+    )
 }
 
 let button: StaticString = """
@@ -33,15 +42,19 @@ let button: StaticString = """
     <label>Reason (optional) <input name="why" maxlength="250"></label>
     <button>Unsubscribe</button></form>
     """
+let stopAll: StaticString = """
+    <form method="post"><input type="hidden" name="confirm" value="1">
+    <button name="scope" value="all">Stop all mail</button></form>
+    """
 let question: StaticString = """
     <form method="post"><input type="hidden" name="quell-form" value="survey">
     <label>Why are you leaving? <input name="why" maxlength="250"></label>
     <button>Send</button></form>
     """
 
-func page(_ status: UInt16, _ title: StaticString, _ html: StaticString) -> Response {
+func page(_ status: UInt16, _ title: StaticString, _ html: StaticString...) -> Response {
     var (heading, content): ([UInt8], [UInt8]) = ([], [])
     heading.append(title)
-    content.append(html)
+    for part in html { content.append(part) }
     return Document.answer(status, language: Array("en".utf8), title: heading, content)
 }
