@@ -663,3 +663,14 @@ def test_node_repeats_only_what_may_arrive_twice(own: Cluster, tmp_path: Path) -
     assert len(check.addresses) == 2 and "message" not in json.loads(check.body)
     assert write.headers["idempotency-key"] == repeat.headers["idempotency-key"]
     assert len(observations) <= 1
+
+
+@needs_node
+def test_node_bounds_its_connections_to_a_name(own: Cluster, tmp_path: Path) -> None:
+    """Node's own limit does not count connections that the client is still dialing."""
+    with Pretender(lambda _: reply({"id": "1", "durability": "all"})) as proxy:
+        Project(tmp_path, [proxy.url.replace("127.0.0.1", "localhost")], own.api_key).evaluate("""
+            const quell = client();
+            await Promise.all(Array.from({ length: 200 }, () => quell.suppress("a@x.org", NEWS)));
+            return null;""")
+    assert len(proxy.asked) == 200 and len({one.connection for one in proxy.asked}) <= 32
