@@ -1,4 +1,5 @@
-// A Haraka plugin that checks each recipient with Quell. See Docs/sending/postfix.md.
+// A Haraka plugin that checks the recipients of the senders in SENDERS with Quell. Other mail is not
+// checked. See Docs/sending/postfix.md. Its test runs it in a stand-in, not in Haraka itself.
 // It uses the module `http`, because Haraka's sandbox has no `fetch`.
 /* eslint-env node */
 /* global DENY, DENYSOFT */
@@ -6,8 +7,17 @@
 const http = require('http')
 const {json} = require('stream/consumers')
 
-function check(address) {
-  const url = `http://127.0.0.1:8100/v1/check?stream=marketing&topic=news&address=${encodeURIComponent(address)}`
+// The first pattern that matches the envelope sender applies.
+const SENDERS = [
+  [/^news@example\.com$/i, 'stream=marketing&topic=news'],
+  [/^news-bounces.*@lists\.example\.com$/i, 'stream=marketing&topic=news'],
+  [/^orders@example\.com$/i, 'stream=transactional'],
+]
+
+const text = mailbox => typeof mailbox.address === 'function' ? mailbox.address() : mailbox.address
+
+function check(query, address) {
+  const url = `http://127.0.0.1:8100/v1/check?${query}&address=${encodeURIComponent(address)}`
   const headers = {Authorization: `Bearer ${process.env.QUELL_API_KEY}`}
   return new Promise((resolve, reject) => {
     const request = http.get(url, {headers, timeout: 5000}, response => resolve(json(response)))
@@ -16,9 +26,12 @@ function check(address) {
 }
 
 exports.hook_rcpt = async function (next, connection, [recipient]) {
+  const sender = text(connection.transaction.mail_from)
+  const [, query] = SENDERS.find(([pattern]) => pattern.test(sender)) || []
+  if (!query) return next()
   let result
   try {
-    result = await check(typeof recipient.address === 'function' ? recipient.address() : recipient.address)
+    result = await check(query, text(recipient))
   } catch {
     result = {decision: 'unknown'}
   }

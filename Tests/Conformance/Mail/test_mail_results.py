@@ -262,7 +262,8 @@ const plugin = {}
 require('vm').runInNewContext(process.argv[1], {
   exports: plugin, require, process, Buffer, Math, setTimeout, clearTimeout,
   DENY: 902, DENYSOFT: 903})
-plugin.hook_rcpt(code => console.log(code ?? 0), {}, [{address: () => process.argv[2]}])
+const [recipient, mail_from] = process.argv.slice(2).map(one => ({address: () => one}))
+plugin.hook_rcpt(code => console.log(code ?? 0), {transaction: {mail_from}}, [recipient])
 """
 
 
@@ -274,9 +275,11 @@ def test_the_haraka_recipe(node: Node) -> None:
     api, gone = Api(node), "a+" + address()
     api.suppress(gone)
 
-    def ask(person: str, key: str) -> int:
+    def ask(person: str, key: str, sender: str = "News@example.com") -> int:
         return json.loads(subprocess.check_output(
-            ["node", "-e", HARAKA, recipe, person], env={**os.environ, "QUELL_API_KEY": key},
-            timeout=DEADLINE))
+            ["node", "-e", HARAKA, recipe, person, sender],
+            env={**os.environ, "QUELL_API_KEY": key}, timeout=DEADLINE))
 
     assert [ask(address(), api.key), ask(gone, api.key), ask(address(), "wrong")] == [0, 902, 903]
+    assert ask(gone, api.key, "news-bounces+7@lists.example.com") == 902
+    assert [ask(gone, api.key, "orders@example.com"), ask(gone, "wrong", address())] == [0, 0]
