@@ -225,8 +225,28 @@ install_newer_python() {
     did_install=yes
 }
 
+# Debian's Exim conflicts with Postfix, so its packages are unpacked instead of installed.
+unpack_exim() {
+    local folder=.build/exim package
+    if ! is_wanted integration || [[ -e $folder/complete ]]; then return 0; fi
+    echo "setup: unpacking Exim into $folder"
+    rm -rf $folder
+    mkdir -p $folder
+    if ! (cd $folder && apt-get download -qq -o APT::Sandbox::User="$(id -un)" \
+        exim4-daemon-light exim4-config </dev/null); then
+        echo "setup: the tests of Exim are skipped; run \`apt-get update\` as root, then repeat"
+        return 0
+    fi
+    for package in "$folder"/*.deb; do dpkg-deb --extract "$package" $folder; done
+    touch $folder/complete
+    did_install=yes
+}
+
 case $system in
-debian-12 | debian-13) install_on_debian ;;
+debian-12 | debian-13)
+    install_on_debian
+    unpack_exim
+    ;;
 *) check_other_system ;;
 esac
 install_wheels
