@@ -2,7 +2,7 @@
 // build them with Node and Valkey. A batch makes one round trip for its look-ups, and one for the
 // campaign's count.
 //
-//     node node_prepare.js PORT VALKEY_PORT CERTIFICATE KEY [links | mail | durable]
+//     node node_prepare.js PORT VALKEY_PORT CERTIFICATE KEY [links | mail] [durable]
 //
 // `links` makes the same links as Quell, and `mail` the same as Quell with a mail domain. With
 // `durable`, an opt-out waits until the primary and one replica have flushed it.
@@ -16,7 +16,7 @@ const { createClient } = require("redis");
 const { resultWithLinks } = require("./node_links");
 const { rule } = require("./role_accounts");
 
-const [port, valkeyPort, certificate, key, mode] = process.argv.slice(2);
+const [port, valkeyPort, certificate, key, ...modes] = process.argv.slice(2);
 const valkey = createClient({
   socket: { host: "127.0.0.1", port: Number(valkeyPort) }, isolationPoolOptions: { max: 16 },
 });
@@ -32,8 +32,8 @@ function allowed(address, list, tag) {
   return { address, decision: "allow", url, headers };
 }
 
-const resultOf = mode === "links" || mode === "mail"
-  ? (address, isDenied) => resultWithLinks(address, isDenied, mode === "mail")
+const resultOf = modes.includes("links") || modes.includes("mail")
+  ? (address, isDenied) => resultWithLinks(address, isDenied, modes.includes("mail"))
   : (address, isDenied, list, tag) =>
     isDenied ? { address, decision: "deny" } : allowed(address, list, tag);
 
@@ -58,7 +58,7 @@ async function prepare({ stream, topic, tag, addresses }) {
 }
 
 function optOut({ stream, topic, address }) {
-  if (mode !== "durable") return valkey.sAdd(`${stream}:${topic}`, address);
+  if (!modes.includes("durable")) return valkey.sAdd(`${stream}:${topic}`, address);
   // WAITAOF blocks its connection, so each opt-out takes one from the pool.
   return valkey.executeIsolated((own) => Promise.all([
     own.sAdd(`${stream}:${topic}`, address), own.sendCommand(["WAITAOF", "1", "1", "0"])]));

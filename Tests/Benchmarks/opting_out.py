@@ -1,19 +1,15 @@
-"""Row opt-out: the opt-outs of the sending day, beside a reference that also makes them durable."""
+"""Row opt-out: opt-outs without other traffic, beside a reference that also makes them durable."""
 
 import contextlib
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import people
 import rounds
-from cluster import Node, eventually
+from cluster import Node
 from processes import Failed, processor_seconds, settle
-from references import Valkey
 from rounds import Paired, alternate, warm_up
-from sending_day import OPT_OUTS_PER_SECOND, WRITERS, Https, Side
+from sending_day import OPT_OUTS_PER_SECOND, WRITERS, Https, Side, durable_valkeys
 from session import Row, Session, paired
-
-DURABLE = ("--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0")
 
 
 def costs(side: Side, seconds: int, nodes: list[Node]) -> list[float]:
@@ -29,24 +25,11 @@ def costs(side: Side, seconds: int, nodes: list[Node]) -> list[float]:
         return [1e3 * (processor_seconds(pid) - used) / count for pid, used in before.items()]
 
 
-def wait_for_replicas(primary: Valkey) -> None:
-    """Waits until both replicas flush what the primary writes."""
-    with contextlib.closing(people.Resp(primary.port)) as link:
-        def is_flushed() -> bool:
-            link.send([b"INCR", b"probe"], [b"WAITAOF", b"1", b"2", b"100"])
-            return [link.read() for _ in range(4)][2:] == [b":1", b":2"]
-        eventually(is_flushed, "two replicas of Valkey", 60)
-
-
 def opt_out_rows(session: Session) -> list[Row]:
     """opt-out: CPU time per write on three voters, beside Node with three durable Valkeys."""
     https, in_valkeys = Https(session), []
-    with session.nodes(3, "--loops", "1") as nodes, contextlib.ExitStack() as stack:
-        valkeys = [stack.enter_context(session.server(Valkey, *DURABLE))]
-        replica = (*DURABLE, "--replicaof", "127.0.0.1", valkeys[0].port)
-        valkeys += [stack.enter_context(session.server(Valkey, *replica)) for _ in range(2)]
-        wait_for_replicas(valkeys[0])
-        theirs = stack.enter_context(https.reference(session, valkeys, "durable"))
+    with session.nodes(3, "--loops", "1") as nodes, durable_valkeys(session) as valkeys, \
+            https.reference(session, valkeys, "durable") as theirs:
         ours = https.serve(nodes)
 
         def reference() -> float:

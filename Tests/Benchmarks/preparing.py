@@ -11,10 +11,10 @@ from processes import Failed, run
 from reading import decisions
 from references import Valkey
 from rounds import Paired, alternate, warm_up
-from sending_day import Https, Side, batches, fill_nodes, fill_valkey, require_same_decisions
+from sending_day import (
+    PUBLIC_URL, Https, Side, batches, fill_nodes, fill_valkey, require_same_decisions)
 from session import Row, Session, paired
 
-PUBLIC_URL = ("--public-url", "https://u.example.com")
 CONNECTIONS = 12
 """Enough that each of two worker threads gets some."""
 
@@ -41,7 +41,7 @@ def reference_rows(
         raise Failed(f"only one of Quell and Node returns {differing}; nothing is timed")
 
     def rate(side: Side) -> float:
-        return side.run(bodies, session.seconds, has_opt_outs=False)
+        return side.run(bodies, session.seconds)
 
     def references() -> float:
         signed_rates.append(rate(signed))
