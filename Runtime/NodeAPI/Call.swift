@@ -25,6 +25,8 @@ package struct Call {
     package let acceptLanguage: [UInt8]
     package let idempotencyKey: [UInt8]
     package let body: [UInt8]
+    /// A browser says that it follows a link to `?preferences` from another page of this origin.
+    package let followsOwnLink: Bool
     /// The path is one of the function `preferences`.
     package var isAtPreferences = false
     /// Where an answer that comes later goes.
@@ -41,6 +43,11 @@ package struct Call {
         acceptLanguage = copy(head.acceptLanguage, bytes)
         idempotencyKey = copy(head.idempotencyKey, bytes)
         body = copy(head.body, bytes)
+        var site: [[UInt8]] = []
+        if head.method == .get, query.starts(with: "preferences".utf8) {
+            site = head.values(of: "sec-fetch-site", in: bytes)
+        }
+        followsOwnLink = site.contains(Array("same-origin".utf8))
     }
 
     /// The decoded value of a query parameter, whose name may stand there in any case.

@@ -81,7 +81,7 @@ package struct LinkPage {
     }
 
     /// The sentences that would misname this page's mail, or offer a choice that it lacks.
-    var wordings: [PageWording] {
+    func wordings(for call: Call) -> [PageWording] {
         let scope: Scope = claims.scope
         let all: [KnownTopic] = tenant.streams.first { $0.id == scope.stream }?.topics.all ?? []
         let hasTopics: Bool = all.contains { (topic: KnownTopic) -> Bool in
@@ -94,6 +94,16 @@ package struct LinkPage {
         if claims.streamName == PageWording.marketing, claims.topicName != PageWording.marketing {
             found += PageWording.marketingMail
             if !hasTopics, state.isManaged { found.append(.marketingCheckbox) }
+        }
+        switch Intent.of(
+            method: call.method == .post ? .post : .get,
+            contentType: call.contentType,
+            body: call.body,
+            hasChoices: true
+        ) {
+        case .confirm(all: true), .choose(.all): found += PageWording.allMail
+        case .confirm where scope.stream == .any: found += PageWording.allMail
+        default: break
         }
         return found
     }

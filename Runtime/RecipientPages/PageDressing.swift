@@ -18,14 +18,25 @@ extension Response {
         _ call: Call,
         page content: LinkPage?
     ) -> Response {
-        guard body.holds(PageLanguage.pageStart, at: 0) else { return self }
+        guard body.holds(PageLanguage.pageStart, at: 0) else { return delayed(after: call) }
         let look: PageLook? = tenant?.settings.look
         var translator = PageTranslator(PageLanguage(call.acceptLanguage, look), look)
         translator.know(names: content?.names ?? [])
-        let english: [UInt8] = translator.reworded(body, content?.wordings ?? [])
+        let english: [UInt8] = translator.reworded(body, content?.wordings(for: call) ?? [])
         let page: [UInt8] = translator.translated(english)
         let shown: [UInt8] = look?.branded(page, of: tenant?.name ?? []) ?? page
-        return Response(status: status, contentType: contentType, body: shown)
+        return Response(status: status, contentType: contentType, body: shown).delayed(after: call)
+    }
+
+    /// A function cannot tell whether a link on another page has opened its page, or a message has.
+    private func delayed(after call: Call) -> Response {
+        guard call.followsOwnLink, body.offset(of: Document.delayAfterLink) != nil else {
+            return self
+        }
+        var rule: [UInt8] = []
+        rule.append(Document.clickDelay)
+        let page: [UInt8] = body.inserting(rule, before: "</style>")
+        return Response(status: status, contentType: contentType, body: page, headers: headers)
     }
 }
 
@@ -44,7 +55,13 @@ extension PageTranslator {
     ) -> Response {
         let content: [UInt8] = Array("<p role=\"alert\">\(text)</p>".utf8)
         let english: [UInt8] = Array("en".utf8)
-        let frame = Document.answer(status, language: english, title: Array(title.utf8), content)
+        let frame: Response = Document.answer(
+            status,
+            language: english,
+            title: Array(title.utf8),
+            delaysClicks: status != 404,
+            content
+        )
         let page: [UInt8] = translated(frame.body)
         let shown: [UInt8] = look?.branded(page, of: []) ?? page
         return Response(status: status, contentType: frame.contentType, body: shown)

@@ -24,6 +24,10 @@ package enum PageSentences {
         Unsubscribing stops marketing mail. You will still get essential messages, such as \
         password resets.
         """
+    static let allStopped: String = """
+        You are unsubscribed from all mail from {sender}, except service messages such as \
+        password resets.
+        """
 
     static let english: [[UInt8]] = lines(earlier) + lines(newer)
     /// The first lines are sentences that the pages of release 0.2.0 had too.
@@ -124,5 +128,6 @@ package enum PageSentences {
         Take a break of 30 days instead
         Send me this mail
         This link cannot turn stopped mail back on.
+        \(allStopped)
         """
 }

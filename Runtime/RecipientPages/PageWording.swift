@@ -53,6 +53,12 @@ struct PageWording {
         ),
     ]
 
+    /// For the result of an opt-out from all mail.
+    static let allMail: [PageWording] = [
+        "No more mail of this kind will be sent to you by {sender}.",
+        "{sender} will stop sending you mail of this kind.",
+    ].map { PageWording($0, PageSentences.allStopped) }
+
     static let withoutPause: PageWording = PageWording(otherChoices, "Choose which mail you get")
 
     private static let otherChoices: String = "Other choices: single topics, or a pause of 30 days"

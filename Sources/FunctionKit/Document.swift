@@ -6,6 +6,16 @@
 
 /// A whole HTML page around its content.
 public enum Document {
+    /// CSS with which a page ignores the pointer for its first 0.7 seconds.
+    ///
+    /// Without it, the second click of a double click presses what the new page has in that place.
+    public static var clickDelay: StaticString {
+        "@keyframes wait{from,to{pointer-events:none}}body{animation:wait .7s}"
+    }
+
+    /// HTML that makes the node add `clickDelay` to a preference page that another page has opened.
+    public static var delayAfterLink: StaticString { "<!--delay-after-link-->" }
+
     /// Builds an answer.
     ///
     /// - Parameters:
@@ -15,6 +25,7 @@ public enum Document {
     ///   - title: also the page's one h1; HTML.
     ///   - style: CSS of your own, which counts above that of the frame.
     ///   - banner: what stands above the title, such as a logo as inline SVG; HTML.
+    ///   - delaysClicks: adds `clickDelay`; set it for every response to a `POST`.
     ///   - content: what follows the title; HTML.
     public static func answer(
         _ status: UInt16,
@@ -23,6 +34,7 @@ public enum Document {
         title: [UInt8],
         style own: StaticString = "",
         banner: StaticString = "",
+        delaysClicks: Bool = false,
         _ content: [UInt8]
     ) -> Response {
         var out: [UInt8] = []
@@ -41,6 +53,7 @@ public enum Document {
         out.append(style)
         // A page with colours of its own was made for a light background.
         if own.utf8CodeUnitCount == 0, banner.utf8CodeUnitCount == 0 { out.append(darkStyle) }
+        if delaysClicks { out.append(clickDelay) }
         out.append(own)
         out.append("</style></head><body><main>")
         out.append(banner)

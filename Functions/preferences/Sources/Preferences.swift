@@ -18,7 +18,7 @@ public enum Preferences {
     ///   - context: left alone; the host stages what the form says.
     /// - Returns: 200, or 404 for a link that does not open.
     public static func handle(_ request: Request, _ context: inout Context) -> Response {
-        let words = Words()
+        let words = Words(isResult: request.method == .post)
         guard let claims = request.claims else {
             return words.page(404, .broken, words.paragraph(.askSender, nil))
         }

@@ -26,6 +26,9 @@ struct Names {
 
 /// The sentences of the pages.
 struct Words {
+    /// The page follows the press of a button.
+    var isResult: Bool = false
+
     /// The sentence as HTML.
     ///
     /// - Parameters:
@@ -69,6 +72,12 @@ struct Words {
     func page(_ status: UInt16, _ title: Sentence, _ content: [UInt8]) -> Response {
         var language: [UInt8] = []
         language.append("en")
-        return Document.answer(status, language: language, title: html(title), content)
+        return Document.answer(
+            status,
+            language: language,
+            title: html(title),
+            delaysClicks: isResult,
+            content
+        )
     }
 }

@@ -10,8 +10,19 @@ enum Page {
     static var plainText: [UInt8] { text("text/plain; charset=utf-8") }
 
     /// The whole document around a body.
-    static func answer(_ status: UInt16, _ title: StaticString, _ content: [UInt8]) -> Response {
-        Document.answer(status, language: text(Words.language), title: text(title), content)
+    static func answer(
+        _ status: UInt16,
+        _ title: StaticString,
+        isResult: Bool = true,
+        _ content: [UInt8]
+    ) -> Response {
+        Document.answer(
+            status,
+            language: text(Words.language),
+            title: text(title),
+            delaysClicks: isResult,
+            content
+        )
     }
 
     /// What will stop, and the two buttons that stop it.

@@ -20,6 +20,7 @@ public enum Unsubscribe {
             return Page.answer(
                 404,
                 Words.broken,
+                isResult: false,
                 Page.paragraphs([Words.brokenWhy, Words.askSender])
             )
         }
@@ -39,7 +40,8 @@ public enum Unsubscribe {
         case .undoRefused:
             return Page.answer(200, Words.tooLate, Page.tooLate(request.state))
         case .page, .badToken, .direct:
-            return Page.answer(200, Words.question, Page.question(claims, request.state))
+            let content: [UInt8] = Page.question(claims, request.state)
+            return Page.answer(200, Words.question, isResult: request.method == .post, content)
         }
     }
 }

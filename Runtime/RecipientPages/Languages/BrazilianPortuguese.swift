@@ -87,5 +87,7 @@ extension PageSentences {
         Prefiro uma pausa de 30 dias
         Quero receber estes e-mails
         Este link não pode reativar e-mails cancelados.
+        Você cancelou todos os e-mails de {sender}, exceto mensagens de serviço, como as de \
+        redefinição de senha.
         """
 }

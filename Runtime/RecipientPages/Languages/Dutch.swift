@@ -86,5 +86,7 @@ extension PageSentences {
         Liever een pauze van 30 dagen
         Stuur mij deze e-mails
         Met deze link kunt u gestopte e-mails niet weer aanzetten.
+        U bent afgemeld voor alle e-mails van {sender}, behalve serviceberichten, zoals voor het \
+        herstellen van uw wachtwoord.
         """
 }

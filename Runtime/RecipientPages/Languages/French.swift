@@ -89,5 +89,7 @@ extension PageSentences {
         Faire plutôt une pause de 30 jours
         Je souhaite recevoir ces e-mails
         Ce lien ne permet pas de réactiver les e-mails arrêtés.
+        Votre désabonnement vaut pour tous les e-mails de {sender}, sauf les messages de \
+        service, comme la réinitialisation du mot de passe.
         """
 }

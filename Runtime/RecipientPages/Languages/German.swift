@@ -90,5 +90,7 @@ extension PageSentences {
         Stattdessen 30 Tage Pause machen
         Diese E-Mails möchte ich erhalten
         Mit diesem Link lassen sich abbestellte E-Mails nicht wieder einschalten.
+        Sie haben alle E-Mails von {sender} abbestellt, außer Servicenachrichten, etwa zum \
+        Zurücksetzen des Passworts.
         """
 }

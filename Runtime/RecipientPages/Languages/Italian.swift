@@ -86,5 +86,7 @@ extension PageSentences {
         Preferisco una pausa di 30 giorni
         Voglio ricevere queste e-mail
         Questo link non può riattivare le e-mail interrotte.
+        Hai annullato l’iscrizione a tutte le e-mail di {sender}, tranne i messaggi di servizio, \
+        come quelli per reimpostare la password.
         """
 }

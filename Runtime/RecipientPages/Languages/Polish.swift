@@ -86,5 +86,7 @@ extension PageSentences {
         Zamiast tego zrób przerwę na 30 dni
         Chcę otrzymywać te e-maile
         Ten link nie pozwala ponownie włączyć wyłączonych e-maili.
+        Rezygnacja obejmuje wszystkie e-maile od {sender} z wyjątkiem wiadomości serwisowych, \
+        takich jak resetowanie hasła.
         """
 }

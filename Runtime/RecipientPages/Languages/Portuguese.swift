@@ -86,5 +86,7 @@ extension PageSentences {
         Prefiro uma pausa de 30 dias
         Quero receber estes e-mails
         Este link não permite reativar e-mails cancelados.
+        Cancelou todos os e-mails de {sender}, exceto mensagens de serviço, como as de reposição \
+        da palavra-passe.
         """
 }

@@ -85,5 +85,7 @@ extension PageSentences {
         Prefiero una pausa de 30 días
         Quiero recibir estos correos
         Este enlace no permite reactivar los correos cancelados.
+        Se ha dado de baja de todos los correos de {sender}, salvo los mensajes de servicio, \
+        como los de restablecimiento de contraseña.
         """
 }

@@ -73,3 +73,26 @@ def test_own_words_titles_and_topics_stay(cluster: Cluster, tmp_path: Path) -> N
     assert "Unsubscribe from news" in page(api, f"/u/{api.token(address())}")
     run(cluster, "stream", "set", "marketing", "--tenant", "books", "--title", "New books")
     assert "Unsubscribe from New books" in page(api, link)
+
+
+@pytest.mark.parametrize("language, words", [
+    ("en", "all mail"), ("de", "alle E-Mails"), ("fr", "tous les"), ("es", "todos los"),
+    ("it", "tutte le"), ("pt", "todos os"), ("pt-BR", "todos os"), ("nl", "alle e-mails"),
+    ("pl", "wszystkie"), ("ar", "جميع"), ("ja", "すべて")])
+def test_the_result_of_all_mail_says_so(acme: Api, language: str, words: str) -> None:
+    for query, form in (("", "confirm=1&scope=all"), ("?preferences", "choice=all")):
+        html = page(acme, f"/u/{acme.token(address(), topic='*')}{query}", language, form)
+        assert Page(html).language == language and words in html, html
+
+
+def test_own_words_for_the_result_of_all_mail_stay(cluster: Cluster, tmp_path: Path) -> None:
+    api, words = starter(cluster, "maps"), tmp_path / "words.json"
+    old = "No more mail of this kind will be sent to you by {sender}."
+    own = {"en": "Farewell from", "de": "Ade sagt", "sv": "Inget mer"}
+    words.write_text(json.dumps({
+        language: {old: text + " {sender}.", "You are unsubscribed": "OK"}
+        for language, text in own.items()}))
+    run(cluster, "pages", "--tenant", "maps", "--words", words)
+    for language, text in {**own, "fr": "tous les"}.items():
+        link = f"/u/{api.token(address(), topic='*')}"
+        assert text in page(api, link, language, "confirm=1&scope=all")

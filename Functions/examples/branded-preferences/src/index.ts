@@ -5,13 +5,18 @@ import type { Context, Env, Html, Link, PageState } from "quell";
 import logo from "./logo.svg";
 import style from "./style.css";
 
+// A result ignores the second click of a double click, which could press Undo.
+const CLICK_DELAY =
+  "@keyframes wait { from, to { pointer-events: none } } body { animation: wait .7s }";
+
 // `html` escapes every value, so a topic's title stays text. `html.raw` is for your own files.
-function page(link: Link, title: string, content: Html, status = 200): Response {
+function frame(
+  link: Link, isResult: boolean, title: string, content: Html, status = 200): Response {
   return new Response(html`<!doctype html>
 <html lang="en">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title}</title>
-<style>${html.raw(style)}</style>
+<style>${html.raw(style)}${isResult && CLICK_DELAY}</style><!--delay-after-link-->
 <header><img src="${logo}" alt="" width="48" height="48"><bdi>${link.tenant}</bdi></header>
 <main><h1>${title}</h1>${content}</main>`, { status });
 }
@@ -64,22 +69,24 @@ function result(link: Link, form: FormData): Html {
 
 export default {
   async fetch(request: Request, _env: Env, { link }: Context): Promise<Response> {
+    const page = (title: string, content: Html, status?: number): Response =>
+      frame(link, request.method === "POST", title, content, status);
     switch (link.outcome) {
       case "bad-token":
-        return page(link, "This link is not valid", notice("Try a newer message."), 404);
+        return page("This link is not valid", notice("Try a newer message."), 404);
       case "one-click": case "confirmed": case "confirmed-all":
-        return page(link, "You are unsubscribed", back);
+        return page("You are unsubscribed", back);
       case "chosen":
-        return page(link, "Your choice is saved", html`${result(link, await request.formData())}
+        return page("Your choice is saved", html`${result(link, await request.formData())}
           <form method="post"><button name="undo" value="${link.undoToken}">Undo</button></form>
           ${back}`);
       case "undone":
-        return page(link, "Your choice was undone", html`${
+        return page("Your choice was undone", html`${
           link.stillStopped && notice("Another opt-out may still stop this mail.")}${back}`);
       case "undo-refused":
-        return page(link, "It is too late to undo", html`${notice("Nothing has changed.")}${back}`);
+        return page("It is too late to undo", html`${notice("Nothing has changed.")}${back}`);
       default:
-        return page(link, "Email preferences", html`${
+        return page("Email preferences", html`${
           request.method === "POST" && notice("Nothing has changed.")}${overview(link.state)}`);
     }
   },

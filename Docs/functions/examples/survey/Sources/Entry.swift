@@ -12,6 +12,18 @@ public func handle(_ kind: Int32, _ length: Int32) -> Int32 {
 }
 
 func survey(_ request: Request, _ context: inout Context) -> Response {
+    func page(_ status: UInt16, _ title: StaticString, _ html: StaticString...) -> Response {
+        var (heading, content): ([UInt8], [UInt8]) = ([], [])
+        heading.append(title)
+        for part in html { content.append(part) }
+        return Document.answer(
+            status,
+            language: Array("en".utf8),
+            title: heading,
+            delaysClicks: request.method == .post,
+            content
+        )
+    }
     guard request.claims != nil else { return page(404, "This link is not valid", "") }
     let why = Intent.read(request.body, request.contentType)?.value(of: "why") ?? []
     if request.isOwnForm {
@@ -51,10 +63,3 @@ let question: StaticString = """
     <label>Why are you leaving? <input name="why" maxlength="250"></label>
     <button>Send</button></form>
     """
-
-func page(_ status: UInt16, _ title: StaticString, _ html: StaticString...) -> Response {
-    var (heading, content): ([UInt8], [UInt8]) = ([], [])
-    heading.append(title)
-    for part in html { content.append(part) }
-    return Document.answer(status, language: Array("en".utf8), title: heading, content)
-}
