@@ -620,6 +620,10 @@ extension Call {
                     + "Leave out `all`."
             )
         }
+        options.skipsNeverSubscribed = try isSwitchedOn("skip_never_subscribed")
+        guard !options.skipsNeverSubscribed || !options.takesAll else {
+            throw Refused(.badRequest, "`skip_never_subscribed` cannot be combined with `all`.")
+        }
         options.allowsErasure = try isSwitchedOn("allow_erasure")
         options.isStrict = try isSwitchedOn("strict")
         func text(of name: StaticString) -> String? {

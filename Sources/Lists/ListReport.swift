@@ -319,6 +319,21 @@ extension ListStates {
             + "who opted out, pass \(options.spelled("where", "COLUMN=VALUE"))"
     }
 
+    /// Points out suppressions of contacts who have only not signed up yet.
+    fileprivate var neverSubscribedWarnings: [String] {
+        guard !options.isAudience, !isFullyChosen else { return [] }
+        return columns.flatMap { (column: StateColumn) -> [String] in
+            column.counts {
+                $0.state.isNeverSubscribed && $0.state.verdict == .stop && !$0.isMatch
+                    ? $0.count : 0
+            }.map {
+                "`\($0.label)` in `\(column.name)` suppresses \(rows($0.count)) for good, even if "
+                    + "a later list shows a subscription. To ignore this value, pass "
+                    + options.spelled("skip-never-subscribed")
+            }
+        }
+    }
+
     /// Points out conditions that may not do what the caller meant.
     fileprivate var conditionWarnings: [String] {
         var found: [String] = unseenIgnored.map { "the list has no column `\($0)` to ignore" }
@@ -381,6 +396,7 @@ extension PeopleReader {
         ]
         report.warnings =
             doubts.compactMap { $0 } + states.conditionWarnings + states.scopeNotes.warnings
+        report.warnings += states.neverSubscribedWarnings
         if hasMorePages {
             report.warnings.append(
                 "the list is one page of several: it names a next page or a larger total. Make "

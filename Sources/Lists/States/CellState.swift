@@ -31,6 +31,8 @@ struct CellState: Equatable, Sendable {
     private(set) var isBlank: Bool = false
     /// In a list of suppressions: the reason of a block that a bounce outranks.
     private(set) var listedBlock: Reason?
+    /// A state column says "never subscribed"; under `reason`, those words explain an opt-out.
+    private(set) var isNeverSubscribed: Bool = false
 
     /// The cell is text that no table knows, which a column of dates or reasons takes for a stop.
     var isUnrecognized: Bool { form == .text || form == .code }
@@ -113,8 +115,16 @@ struct CellState: Equatable, Sendable {
                 (verdict, form) = (.nothing, .empty)
             } else if kind != .hint, kind != .stopsIfYes, StatusCell.isEnded(cell) {
                 (verdict, form) = (.stop, .stopWord)
+                isNeverSubscribed =
+                    [.status, .region, .allowsIfYes].contains(kind)
+                    && StatusCell.isNeverSubscribed(cell)
             }
         }
+    }
+
+    /// Takes "never subscribed" for a state that neither stops mail nor outweighs another cell.
+    mutating func skipNeverSubscribed() {
+        if isNeverSubscribed { verdict = .allow }
     }
 
     /// Takes back what a column of this kind cannot say.

@@ -87,8 +87,13 @@ enum StatusCell {
 
     /// Whether a word ends a subscription; in `event` or `type` it may end something else.
     static func isEnded(_ cell: Span<UInt8>) -> Bool {
-        ["cancelled", "canceled", "revoked", "withdrawn", "neversubscribed", "nonsubscribed"]
-            .contains(CellWord.letters(cell))
+        ["cancelled", "canceled", "revoked", "withdrawn"].contains(CellWord.letters(cell))
+            || isNeverSubscribed(cell)
+    }
+
+    /// Whether a word says that there never was a subscription; `not subscribed` may mean "left".
+    static func isNeverSubscribed(_ cell: Span<UInt8>) -> Bool {
+        ["neversubscribed", "nonsubscribed"].contains(CellWord.letters(cell))
     }
 
     /// Words that allow mail whatever the column asks.

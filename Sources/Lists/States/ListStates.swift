@@ -114,6 +114,7 @@ struct ListStates: Sendable {
         var column: StateColumn = StateColumn(name: name, field: field, role: role)
         column.wanted = wanted.map { $0.lowercased() }
         column.isPresent = isPresent
+        column.skipsNeverSubscribed = options.skipsNeverSubscribed
         if options.isAudience, role.isActivity { column.role.optOutSign = nil }
         if !options.isAudience {
             column.role.reasonOfStop = role.reason(ofStopIn: name)

@@ -69,6 +69,7 @@ struct StateColumn: Sendable {
     var role: StateRole
     /// Values that the caller has declared to be opt-outs, in lower case.
     var wanted: [String] = []
+    var skipsNeverSubscribed: Bool = false
     /// The list has this column; a condition may name a JSON member before any row has it.
     var isPresent: Bool = true
     /// An unfamiliar column has both `true` and `false` in the first rows.
@@ -154,7 +155,8 @@ struct StateColumn: Sendable {
     }
 
     private mutating func add(_ cell: Span<UInt8>) -> Int {
-        let state: CellState = CellState(cell, role.kind, reasonIfYes: role.reasonIfYes)
+        var state: CellState = CellState(cell, role.kind, reasonIfYes: role.reasonIfYes)
+        if skipsNeverSubscribed { state.skipNeverSubscribed() }
         let isMatch: Bool = matches(cell, state)
         let isSign: Bool = isOptOutSign(cell, state)
         func value(_ bytes: [UInt8]?, _ label: String) -> Value {

@@ -80,6 +80,11 @@ struct Import: ParsableCommand {
     var contacts: Bool = false
     @Flag(
         name: .long,
+        help: "Do not take the state \"never subscribed\" or \"non-subscribed\" for an opt-out."
+    )
+    var skipNeverSubscribed: Bool = false
+    @Flag(
+        name: .long,
         help: "Let a row's reason, such as GDPR, erase the recipient's data; cannot be undone."
     )
     var allowErasure = false
@@ -139,6 +144,7 @@ struct Import: ParsableCommand {
         choices.reason = reason
         choices.stream = stream
         choices.skipsResubscribed = skipResubscribed
+        choices.skipsNeverSubscribed = skipNeverSubscribed
         return choices
     }
 
@@ -148,6 +154,9 @@ struct Import: ParsableCommand {
                 "--contacts says that the list has subscribers, whom --all would suppress. "
                     + "Leave out --all."
             )
+        }
+        guard !skipNeverSubscribed || !rows.all else {
+            throw ValidationError("--skip-never-subscribed cannot be combined with --all.")
         }
         guard !contacts || service == nil else {
             throw ValidationError("--contacts does not apply to --service, which lists opt-outs.")
