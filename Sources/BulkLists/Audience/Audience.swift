@@ -164,8 +164,6 @@ struct AudienceFiles {
     static let rulesName: String = "by-rule.csv"
     private static let allNames: [String] = names + [rulesName]
     private static let bufferBytes = 65_536
-    /// How long a pipe's writer has to open `may-send.txt` before that file is deleted.
-    private static let writerMillis: Int32 = 1_000
     /// Above people with several addresses; who is asked about again needs all of them.
     private static let header = "email,other emails"
 
@@ -182,9 +180,10 @@ struct AudienceFiles {
 
     /// Deletes what an earlier run left in a folder, unless it is the list; `-` is standard input.
     ///
-    /// A pipe may be fed from any of these files. It therefore costs only `may-send.txt`, and
-    /// `finish` replaces the others.
-    static func removeAll(in folder: String, except list: String) throws(Failure) {
+    /// A pipe may be fed from any of these files. It therefore costs only `may-send.txt`, after its
+    /// first byte or its end, and `finish` replaces the others.
+    /// - Returns: the path from which to read the list.
+    static func removeAll(in folder: String, except list: String) throws(Failure) -> String {
         let input: String = list == "-" ? "/dev/stdin" : list
         let paths: [String] = allNames.map { "\(folder)/\($0)" }
         let parts: [String] = paths.map { $0 + ".part" }
@@ -198,16 +197,15 @@ struct AudienceFiles {
         let isPipe: Bool =
             (unsafe stat(input, &status)) == 0
             && [S_IFIFO, S_IFSOCK].contains(status.st_mode & S_IFMT)
-        if isPipe, disk.fileExists(atPath: paths[0]), Files.isSame(input, "/dev/stdin") {
-            var pipe: pollfd = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
-            _ = unsafe poll(&pipe, 1, writerMillis)
-        }
+        let wait: PipeWait? = isPipe && disk.fileExists(atPath: paths[0]) ? PipeWait(list) : nil
+        defer { wait?.end() }
         let earlier: [String] = (isPipe ? [paths[0]] : paths) + parts
         for old in earlier where disk.fileExists(atPath: old) && !Files.isSame(old, input) {
             do { try disk.removeItem(atPath: old) } catch {
                 throw Failure(.configuration, "\(folder): cannot be written; check the folder")
             }
         }
+        return wait?.path ?? list
     }
 
     /// - Parameters:

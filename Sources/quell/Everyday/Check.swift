@@ -135,12 +135,15 @@ struct Check: ParsableCommand {
             let file = paths.file, let into = paths.into
         else { return }
         do throws(Failure) {
-            try AudienceCheck.removeEarlierResults(in: into, except: file)
+            _ = try AudienceCheck.removeEarlierResults(in: into, except: file)
         } catch { note("quell: \(error.description)") }
     }
 
     func run() throws {
-        if let file, let into { try AudienceCheck.removeEarlierResults(in: into, except: file) }
+        var file: String? = self.file
+        if let given = file, let into {
+            file = try AudienceCheck.removeEarlierResults(in: into, except: given)
+        }
         let doors = try target.publicDoors()
         if let file {
             let list: ListFile = try ListFile(file, choice, storesPipe: rows.strict)

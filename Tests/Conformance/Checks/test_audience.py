@@ -1,14 +1,16 @@
 """`quell check --file`: a list of any length, split into whom to write to and whom not."""
 
 import json
+import signal
 import subprocess
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
 from api import Api
-from cluster import BINARY, DEADLINE, Cluster, address, eventually, quell
+from cluster import BINARY, DEADLINE, Cluster, address, background, eventually, quell
 
 NAMES = ("may-send.txt", "must-not.txt", "ask-again.txt")
 
@@ -170,7 +172,7 @@ def test_a_later_row_denies_an_earlier_one(api, tmp_path, command):
     ("CHECK --unknown 1 --file=split/ask-again.txt", NAMES[2:]),
     ("cat cut.xlsx | CHECK --file -", NAMES[1:]),
     ("cat split/ask-again.txt | CHECK --file - --cluster absent", NAMES[1:]),
-    ("while test -e split/may-send.txt; do sleep 0.1; done | CHECK --file -", NAMES[1:]),
+    ("sleep 0.1 | CHECK --file -", NAMES[1:]),
     ("CHECK --file split/ask-again.txt --sheet 2", NAMES[2:]),
     ("CHECK --file - --sheet 2 < split/may-send.txt", NAMES[:1])])
 def test_a_failed_run_deletes_earlier_results_but_not_its_input(api, tmp_path, command, kept):
@@ -179,6 +181,36 @@ def test_a_failed_run_deletes_earlier_results_but_not_its_input(api, tmp_path, c
     assert check_in_shell(api, tmp_path, "CHECK --file list").returncode == 0
     assert check_in_shell(api, tmp_path, command).returncode > 2
     assert [name for name in NAMES if (tmp_path / "split" / name).exists()] == list(kept)
+
+
+@pytest.mark.parametrize("command", [
+    "FILTER | CHECK --file -", "CHECK --file <(FILTER)",
+    "mkfifo pipe; FILTER > pipe & CHECK --file pipe",
+    "mkfifo pipe; FILTER > pipe & CHECK --strict --file pipe"])
+def test_a_slow_filter_keeps_its_input(api, tmp_path, command):
+    stays, left = address(), address()
+    api.suppress(left, topic="*")
+    (tmp_path / "split").mkdir()
+    (tmp_path / "split" / NAMES[0]).write_text(f"{stays}\n{left}\n")
+    slow = "(sleep 2; cat split/may-send.txt)"
+    done = check_in_shell(api, tmp_path, command.replace("FILTER", slow))
+    assert done.returncode == 1, done
+    assert (tmp_path / "split" / NAMES[0]).read_text().split() == [stays]
+
+
+def test_a_run_that_is_stopped_while_it_waits_leaves_no_old_result(api, tmp_path):
+    (tmp_path / NAMES[0]).write_text(address() + "\n")
+    command = [BINARY, "check", "--file", "-", "--stream", "marketing", "--into", tmp_path,
+               "--cluster", api.node.cluster.file]
+    with background(command, stdin=subprocess.PIPE) as process:
+        def handles_signal():
+            status = Path(f"/proc/{process.pid}/status").read_text()
+            return int(status.split("SigCgt:")[1].split()[0], 16) >> (signal.SIGTERM - 1) & 1
+        eventually(handles_signal, "the wait for the pipe")
+        assert (tmp_path / NAMES[0]).exists()
+        process.terminate()
+        assert process.wait(DEADLINE) == -signal.SIGTERM
+    assert not (tmp_path / NAMES[0]).exists()
 
 
 def test_a_pipe_may_be_fed_from_the_earlier_results(api, tmp_path):
