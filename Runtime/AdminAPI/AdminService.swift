@@ -571,13 +571,17 @@ package final class AdminService: HTTPService {
     }
 
     /// Writes registers in their order; the answer waits for the gate.
+    ///
+    /// `first` runs just before the write, and only if the request is not refused.
     func write(
         _ registers: [Register],
         _ exchange: Exchange,
-        _ answer: AdminAnswer
+        _ answer: AdminAnswer,
+        first: () -> Void = {}
     ) throws -> Disposition {
         try requireMembership()
         try requireNoRival(of: registers)
+        first()
         changes.writes[exchange] = registers
         store.write(registers, answering: (exchange, answer))
         return .later

@@ -137,7 +137,8 @@ extension AdminService {
         _ settings: [Setting],
         by admin: AdminKey,
         _ exchange: Exchange,
-        _ reply: AdminAnswer
+        _ reply: AdminAnswer,
+        beforehand: () -> Void = {}
     ) throws -> Disposition {
         // Keys of before the era sleep, so whoever opens it gets a place in it.
         let own = Setting.admin(publicKey: admin.publicKey, hash: admin.hash)
@@ -153,7 +154,7 @@ extension AdminService {
                 value: setting.value
             )
         }
-        return try write(registers, exchange, reply)
+        return try write(registers, exchange, reply, first: beforehand)
     }
 
     private func accept(
@@ -166,7 +167,8 @@ extension AdminService {
             json.field("accepted", true)
             json.moment("whole_until", acceptsDamage ? 0 : mayLackSinceMillis)
         }
-        if acceptsDamage {
+        func acceptDamage() {
+            guard acceptsDamage else { return }
             let name = knownAdmins.first { $0.publicKey == admin.publicKey }?.name ?? ""
             log.warning("an operator accepts that damaged records are lost", ["admin.name": name])
             repairs.endQuarantine("the remaining records are trusted again")
@@ -183,9 +185,10 @@ extension AdminService {
             // Where no majority may vouch, the same voters begin again as they are.
             let voters = cluster.voters.again(among: presentVoters, in: era)
             let settings: [Setting] = [.accept(era)] + (recovery.isStuck ? [.voters(voters)] : [])
-            return try open(era, settings, by: admin, exchange, reply)
+            return try open(era, settings, by: admin, exchange, reply, beforehand: acceptDamage)
         }
         if acceptsDamage, catalog.eras.closed == nil {
+            acceptDamage()
             reply.write(into: &answer)
             return .answered
         }
@@ -201,7 +204,9 @@ extension AdminService {
         }
         if catalog.eras.closed != nil {
             if let refusal = unreadyToAccept { throw refusal }
-            return try set([(.accept(latest), final: false)], by: admin, exchange, reply)
+            let registers: [Register] =
+                try signed([(.accept(latest), final: false)], by: admin.signer)
+            return try write(registers, exchange, reply, first: acceptDamage)
         }
         // Said again, it answers once a majority has it.
         return try confirm([Setting.accept(latest).registerName], by: admin, exchange, reply)
@@ -220,7 +225,9 @@ extension AdminService {
         for (at, slot) in voters.slots.enumerated() {
             let isHere = slot.node == cluster.origin.node
             let isLinked = linked.contains { $0.node == slot.node }
-            guard isHere ? cluster.isSeated || recovery.isStuck : isLinked else { continue }
+            // A stranded node gets its seat back with the acceptance.
+            let mayAccept: Bool = cluster.isSeated || recovery.isStuck || repairs.isStranded
+            guard isHere ? mayAccept : isLinked else { continue }
             let lack: UInt64 = recovery.lackingWritesCount(of: slot.node)
             guard lack == 0 else {
                 // A caller that waits for writes which this node lacks would also stop waiting if

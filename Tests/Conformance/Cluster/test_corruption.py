@@ -287,6 +287,39 @@ def test_accepting_waits_for_the_other_nodes(fresh, tmp_path):
         assert found.count("deny") == 59, "all three had lost the first record"
 
 
+def test_a_refused_accept_ends_no_quarantine(fresh, tmp_path):
+    """All voters are held and have lost one record; the acceptance needs two of them."""
+    cluster = fresh(nodes=3)
+    fill(cluster, 5, tmp_path)
+    first, *others = cluster.nodes
+    assert quell("recover", "hold", "--cluster", cluster.file).returncode == 0
+    for node in cluster.nodes:
+        assert node.stop() in (0, None)
+    for node in cluster.nodes:
+        delete(node, count=1)
+        node.run(wait=False)
+
+    def is_damaged():
+        done = quell("recover", "--json", "--cluster", cluster.file)
+        return done.stdout and json.loads(done.stdout)["damaged"]
+    linked(*cluster.nodes)
+    eventually(is_damaged, "no other node can help", every=0.2)
+    for node in others:
+        node.kill()
+    eventually(lambda: sum(voter["linked"] for voter in json.loads(quell(
+        "voters", "list", "--json", "--cluster", cluster.file).stdout)["voters"]) == 1,
+        "the connections end", every=0.2)
+    refused = quell("recover", "accept", "--cluster", cluster.file)
+    assert refused.returncode != 0 and "majority" in refused.stderr, refused
+    assert is_damaged()
+    for node in others:
+        node.run(wait=False)
+    linked(*cluster.nodes)
+    eventually(lambda: quell("recover", "accept", "--cluster", cluster.file).returncode == 0,
+               "the acceptance", every=0.2)
+    first.wait_ready()
+
+
 def test_new_damage_discards_the_earlier_comparisons(fresh, tmp_path):
     """Both nodes have lost one record. After they have compared, n1 loses one that n2 still has."""
     cluster = fresh(*NO_REPAIR, nodes=2)
