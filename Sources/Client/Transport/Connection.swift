@@ -114,7 +114,8 @@ final class Connection {
     ) throws(ClientError) -> Int32 {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        unsafe hints.ai_flags = AI_ADDRCONFIG | AI_NUMERICSERV
+        // AI_ADDRCONFIG would hide loopback on a machine without another address of its family.
+        unsafe hints.ai_flags = AI_NUMERICSERV
         var found: UnsafeMutablePointer<addrinfo>?
         let code = unsafe getaddrinfo(endpoint.host, endpoint.port, &hints, &found)
         guard code == 0 else {
@@ -156,7 +157,8 @@ final class Connection {
                     let socket: Int32 = try start(started - 1)
                     pending.append(pollfd(fd: socket, events: Int16(POLLOUT), revents: 0))
                 } catch {
-                    last = error
+                    // An address of a family that the machine lacks must not hide an earlier cause.
+                    if case .lost = last { last = error }
                     continue
                 }
             }
