@@ -4,7 +4,7 @@ extension BounceClassifier {
     /// Whether a failed DNS lookup was for a host other than the recipient's domain.
     ///
     /// Mail servers use the same words for a missing domain and for a missing host of its MX
-    /// record. The second is a fault of a domain that exists, and so no hard bounce.
+    /// record, or the sender's own relay. Those say nothing about the recipient.
     ///
     /// - Parameters:
     ///   - diagnostic: the text of the bounce.
@@ -12,15 +12,8 @@ extension BounceClassifier {
     /// - Returns: false also if `recipient` has no address to compare.
     public static func blamesOtherHost(_ diagnostic: Span<UInt8>, recipient: Span<UInt8>) -> Bool {
         for at in diagnostic.indices where diagnostic.beginsName(at) {
-            // Postfix, Sendmail, Gmail and qmail.
-            guard
-                let start = diagnostic.end(of: "name=", at: at)
-                    ?? diagnostic.end(of: "name server: ", at: at)
-                    ?? diagnostic.end(of: "lookup of ", at: at)
-                    ?? diagnostic.end(of: "host named ", at: at)
-            else { continue }
-            let host: Span<UInt8> = diagnostic.extracting(start..<diagnostic.endOfName(start))
-            guard host.has(0x2e), !host.has(0x40) else { continue }
+            guard let place = diagnostic.failedHost(at: at) else { continue }
+            let host: Span<UInt8> = diagnostic.extracting(place)
             var isOwn: Bool = !recipient.has(0x40)
             for sign in recipient.indices where recipient[sign] == 0x40 {
                 if recipient.hasName(host, at: sign + 1) { isOwn = true }
@@ -47,11 +40,39 @@ extension Span<UInt8> {
 
     fileprivate func beginsName(_ at: Int) -> Bool { at == 0 || !isInName(at - 1) }
 
+    /// The host in a report of a failed lookup that begins at this position.
+    fileprivate func failedHost(at: Int) -> Range<Int>? {
+        // Postfix in three wordings, Sendmail, Exim plain and in JSON, Gmail, and qmail.
+        if let found = host(after: "name=", at: at, before: "type=") { return found }
+        if let found = host(after: "service error for ", at: at, before: ":") { return found }
+        if let found = host(after: "look up host ", at: at, before: ":") { return found }
+        if let found = host(after: "name server: ", at: at, before: ":") { return found }
+        if let found = host(after: "lookup of host \"", at: at, before: "") { return found }
+        if let found = host(after: "lookup of host \\\"", at: at, before: "") { return found }
+        if let found = host(after: "lookup of ", at: at, before: "responded") { return found }
+        return host(after: "host named ", at: at, before: "")
+    }
+
+    /// A word without a dot or brackets is a host only if `suffix` follows it.
+    private func host(after words: StaticString, at: Int, before suffix: StaticString)
+        -> Range<Int>?
+    {
+        guard var start = end(of: words, at: at), start < count else { return nil }
+        let hasBrackets: Bool = self[start] == 0x5b
+        if hasBrackets { start += 1 }
+        let place: Range<Int> = start..<endOfName(start)
+        guard !place.isEmpty, !extracting(place).has(0x40) else { return nil }
+        if hasBrackets || extracting(place).has(0x2e) { return place }
+        var next: Int = place.upperBound
+        while next < count, self[next] == 0x2e || self[next] <= 0x20 { next += 1 }
+        return end(of: suffix, at: next) == nil ? nil : place
+    }
+
     /// The end of some lower-case words, if they begin at this position.
     fileprivate func end(of words: StaticString, at start: Int) -> Int? {
         let end: Int = start + words.utf8CodeUnitCount
         guard end <= count else { return nil }
-        for at in start..<end where unsafe words.utf8Start[at - start] != self[at] | 0x20 {
+        for at in start..<end where unsafe words.utf8Start[at - start] | 0x20 != self[at] | 0x20 {
             return nil
         }
         return end

@@ -47,15 +47,13 @@ enum Bounce {
             recipients.isEmpty ? [text.classified] : recipients.map { $0.classify(text) }
         guard !classes.contains(nil) else { return nil }
         var found = BounceClass.combined(classes.compactMap { $0 })
-        if found == .hard {
-            let parts: [ArraySlice<UInt8>] = reports.map { $0.prefix(Limits.bounceBytes) }
-            let words = (parts + [text.bytes[...]]).flatMap { $0.split { $0 <= 0x20 } }
-            let all: [UInt8] = Array(words.joined(separator: [0x20]).prefix(Limits.bounceBytes))
-            if BounceClassifier.blamesOtherHost(all.span, recipient: all.span) {
-                return Failure(cause: .notAboutRecipient)
-            }
-        }
         if found == .hard || found == .unknown {
+            // Gmail looks up MX records only for a mail domain, so a soft bounce stays soft.
+            let mayBeRelay: Bool = found == .hard || !Words(text.bytes).say([" mx lookup of "])
+            if mayBeRelay, blamesOtherHost(reports, recipients, text) {
+                let code: BounceStatus? = Bounce.status(of: recipients, text)
+                return Failure(cause: .notAboutRecipient, status: code)
+            }
             let hasHardStatus: Bool = recipients.contains(where: \.hasHardStatus)
             found = text.reconsidered(found, hasHardStatus: hasHardStatus)
         }
@@ -65,6 +63,25 @@ enum Bounce {
             return Failure(cause: .soft, status: status)
         }
         return Failure(cause: .hard, deadMailboxes: dead, status: status)
+    }
+
+    /// The sender's and the postmaster's addresses do not count: a relay may have their domain.
+    private static func blamesOtherHost(
+        _ reports: [[UInt8]],
+        _ recipients: [DeliveryReport],
+        _ text: BounceText
+    ) -> Bool {
+        let parts: [ArraySlice<UInt8>] = reports.map { $0.prefix(Limits.bounceBytes) }
+        let words: [ArraySlice<UInt8>] =
+            (parts + [text.bytes[...]]).flatMap { $0.split { $0 <= 0x20 } }
+        var mailboxes: [[UInt8]] = recipients.map(\.mailbox)
+        for (before, word) in zip([[]] + words, words) where word.contains(0x40) {
+            let isSender: Bool = Words(before).say([" from ", " sender "])
+            if !isSender, !Letter.isDaemon(Array(word)) { mailboxes.append(Array(word)) }
+        }
+        let all: [UInt8] = Array(words.joined(separator: [0x20]).prefix(Limits.bounceBytes))
+        let named: [UInt8] = Array(mailboxes.joined(separator: [0x20]).prefix(Limits.bounceBytes))
+        return BounceClassifier.blamesOtherHost(all.span, recipient: named.span)
     }
 
     /// Nil if a report's recipients have different codes: any of them may be the one mailed.

@@ -53,7 +53,25 @@ public enum LetterReader {
 
 /// Puts together what the library tells.
 private final class Collector {
+    /// How an encoded word of RFC 2047 begins.
+    private static let encodedWord: [UInt8] = Array("=?".utf8)
+
     var letter = Letter()
+
+    /// Adds headers that GMime has passed on as text, and so has not decoded.
+    private func quote(_ fields: [LetterField]) {
+        for var field in fields.prefix(Limits.fieldsCount) {
+            if field.value.place(of: Collector.encodedWord) != nil {
+                // A byte of another character set takes up to three in UTF-8.
+                let room: Int = 3 * field.value.count
+                var plain: [UInt8] = Array(repeating: 0, count: room)
+                let value: String = String(decoding: field.value, as: UTF8.self)
+                let count: Int = unsafe quell_mail_decode(value, &plain, room)
+                field.value = Array(plain.prefix(count))
+            }
+            letter.quotedFields.append(field)
+        }
+    }
 
     func take(kind: Int, isQuoted: Bool, _ name: String, _ bytes: [UInt8]) {
         switch kind {
@@ -69,8 +87,19 @@ private final class Collector {
         case Int(QUELL_MAIL_AUTHOR): if !isQuoted { letter.author = bytes }
         default:
             if name == "text/rfc822-headers" || name == "message/global-headers" {
-                letter.quotedFields += LetterField.blocks(bytes).joined().prefix(Limits.fieldsCount)
-            } else if !isQuoted {
+                quote(Array(LetterField.blocks(bytes).joined()))
+                return
+            }
+            // A report may also quote the headers in its text, where only a plain link is found.
+            if bytes.place(of: Collector.encodedWord) != nil {
+                quote(
+                    LetterField.blocks(bytes).joined().filter {
+                        $0.name == "list-unsubscribe"
+                            && $0.value.place(of: Collector.encodedWord) != nil
+                    }
+                )
+            }
+            if !isQuoted {
                 letter.parts.append(LetterPart(type: name, text: bytes))
             } else if !bytes.isEmpty {
                 letter.quotedTexts.append(bytes)

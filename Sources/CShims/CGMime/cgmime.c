@@ -34,6 +34,7 @@ typedef struct { uint8_t *bytes; unsigned int count; } byte_array;
     F(const char *, g_mime_header_get_name, (void *)) \
     F(const char *, g_mime_header_get_value, (void *)) \
     F(const char *, g_mime_header_get_raw_value, (void *)) \
+    F(char *, g_mime_utils_header_decode_text, (void *, const char *)) \
     F(void *, g_mime_object_get_content_type, (void *)) \
     F(char *, g_mime_content_type_get_mime_type, (void *)) \
     F(size_t, g_mime_multipart_get_type, (void)) \
@@ -171,4 +172,13 @@ int quell_mail_read(
     gmime.g_object_unref(parser);
     gmime.g_object_unref(stream);
     return message != NULL;
+}
+
+size_t quell_mail_decode(const char *value, uint8_t *out, size_t room) {
+    char *text = is_open ? gmime.g_mime_utils_header_decode_text(NULL, value) : NULL;
+    if (!text) return 0;
+    size_t count = strnlen(text, room);
+    memcpy(out, text, count);
+    gmime.g_free(text);
+    return count;
 }

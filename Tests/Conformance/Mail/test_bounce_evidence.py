@@ -67,6 +67,29 @@ def test_every_path_agrees(api: Api, status: str, reply: str, is_dead: bool) -> 
     assert found[2] and found[3], "an import suppresses the recipient in any case"
 
 
+@pytest.mark.parametrize("host", ["relay.example.com", "mailgw", "smtp_1"])
+@pytest.mark.parametrize("status, reply", [
+    ("5.4.4", POSTFIX), ("4.3.5", POSTFIX), ("5.1.2", SENDMAIL),
+    ("5.1.2", "550 5.1.2 Host unknown (Name server: [{}]: host not found)"),
+    ("5.4.4", "unable to look up host {}: Name or service not known"),
+    ("5.0.0", 'lookup of host "{}" failed in smarthost router'),
+    ("5.1.2", "Sorry, I couldn't find any host named {}. (#5.1.2)")])
+def test_a_missing_relay_blocks_nobody(api: Api, status: str, reply: str, host: str) -> None:
+    reply = reply.format(host)
+    assert mailed(api, bounce(reply, status)) == []
+    assert reported(api, status=status, reason=reply) == []
+    assert "hard_bounce" not in imported(api, status=status, reason=reply)
+
+
+def test_a_missing_relay_with_the_senders_own_name(api: Api) -> None:
+    mail = bounce(SENDMAIL.format("mailgw"), "5.1.2").replace(
+        "text/plain\n\n", "text/plain\n\nReceived today from root@mailgw\n\n")
+    assert mailed(api, mail) == []
+    own = "550 5.1.2 Host unknown (Name server: [example.org]: host not found)"
+    assert mailed(api, bounce(own, "5.1.2")) == ["hard_bounce"]
+    assert mailed(api, bounce("550 5.1.1 lookup of user failed: user unknown")) == ["hard_bounce"]
+
+
 @pytest.mark.parametrize("status, reply", [
     ("4.1.1", "450 4.1.1 User unknown"), ("5.1.1", "450 User unknown"),
     ("5.1.1", "550 5.1.1 Undeliverable address: host said: 450 User unknown"),

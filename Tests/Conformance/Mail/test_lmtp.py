@@ -1,5 +1,7 @@
 """DESIGN 10.4 and Docs/sending/inbound-mail.md: opting out, complaints and bounces by mail."""
 
+import email.charset
+import email.header
 import json
 import os
 import signal
@@ -229,6 +231,21 @@ def test_a_complaint_finds_the_person(mailed, field):
     assert hand(mailed, complaint(quoted, "not-spam"), f"complaints@{DOMAIN}") == [250]
     assert not reasons(mailed, person)
     assert hand(mailed, complaint(quoted), f"complaints@{DOMAIN}") == [250]
+    assert reasons(mailed, person) == {("complaint", "*", "*")}
+
+
+@pytest.mark.parametrize("charset", ["utf-8", "iso-8859-1"])
+@pytest.mark.parametrize("field, media_type", [
+    ("List-Unsubscribe", "text/rfc822-headers"), ("CFBL-Feedback-ID", "text/rfc822-headers"),
+    ("List-Unsubscribe", "message/global-headers"), ("List-Unsubscribe", "text/plain")])
+def test_a_complaint_that_quotes_encoded_headers(mailed, field, media_type, charset):
+    """The encoded words are folded, and in Base64 or quoted-printable."""
+    person, words = address(), email.charset.Charset(charset)
+    words.header_encoding = email.charset.BASE64 if charset == "utf-8" else email.charset.QP
+    value = email.header.Header(link(mailed, person)["headers"][field], words).encode()
+    assert "?=\n =?" in value
+    mail = complaint(f"{field}: {value}").replace("message/rfc822", media_type)
+    assert hand(mailed, mail, f"complaints@{DOMAIN}") == [250]
     assert reasons(mailed, person) == {("complaint", "*", "*")}
 
 

@@ -33,4 +33,7 @@ void quell_mail_confine(void);
 int quell_mail_read(
     const uint8_t *bytes, size_t count, int parts, quell_mail_sink sink, void *context);
 
+/* Writes a header's value with its encoded words (RFC 2047) as UTF-8; the number of bytes. */
+size_t quell_mail_decode(const char *value, uint8_t *out, size_t room);
+
 #endif
