@@ -38,3 +38,9 @@ static inline unsigned long long quell_ticks(void) {
     return 0;
 #endif
 }
+
+/* A waiting connection, or -1. glibc declares accept4 only with _GNU_SOURCE. */
+static inline int quell_accept(int listener) {
+    extern int accept4(int, struct sockaddr *, socklen_t *, int);
+    return accept4(listener, 0, 0, SOCK_CLOEXEC | SOCK_NONBLOCK);
+}

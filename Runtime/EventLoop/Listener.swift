@@ -89,14 +89,34 @@ public final class Listener: HandleOwner {
 
     func handleClosed() { owner = nil }
 
+    /// Accepts all waiting connections.
+    ///
+    /// From 1.45 on, libuv accepts only one in each iteration. A health probe would then wait for
+    /// one function call for every connection ahead of it.
     private func accept() {
+        unsafe admit { unsafe uv_accept(cell.asStream, $0.asStream) == 0 }
+        var listening: Int32 = -1
+        for _ in 1..<Limits.acceptBacklogConnections {
+            guard !isClosing, unsafe uv_fileno(cell.asHandle, &listening) == 0 else { return }
+            let descriptor: Int32 = quell_accept(listening)
+            guard descriptor >= 0 else { return }  // libuv deals with any lasting error
+            var isOpened: Bool = false
+            unsafe admit {
+                isOpened = unsafe uv_tcp_open($0, descriptor) == 0
+                return isOpened
+            }
+            if !isOpened { discard(descriptor) }
+        }
+    }
+
+    private func admit(_ connect: (UnsafeMutablePointer<uv_tcp_t>) -> Bool) {
         guard !isClosing, let owner else { return }
         let peer = unsafe allocate(uv_tcp_t())
         guard unsafe uv_tcp_init(loop.raw, peer) == 0 else {
             unsafe peer.deallocate()  // no socket was made yet, so nothing but memory to return
             return
         }
-        guard unsafe uv_accept(cell.asStream, peer.asStream) == 0 else {
+        guard unsafe connect(peer) else {
             unsafe peer.closeHandle()  // the peer left between the event and now
             return
         }
