@@ -189,6 +189,9 @@ state_memory: 64MiB
 # busy_wait_us: 1000
 # Memory that speeds up denials in compact checks (Spark, Arrow). Allow 16MiB per million records.
 denial_memory: 0MiB
+# The node refuses large batches that would bring it close to this much memory. 0 means no limit.
+# Default: the memory limit of its container or systemd unit.
+# memory_limit: 512MiB
 # One of debug, info, notice, warning or error.
 log_level: info
 # `text`, or `json` for one object per line.

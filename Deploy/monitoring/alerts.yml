@@ -394,6 +394,16 @@ groups:
             batches, or spread them over the nodes. First: `ss -tn state established | sort -k1 -n |
             tail`.
 
+      - alert: QuellBatchesExceedMemory
+        expr: increase(quell_memory_refused_total[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} refused {{ $value | humanize }} large batches'
+          description: >-
+            The batches would not have fitted the node's memory limit, so it told their clients to
+            retry. Single checks and opt-outs were not affected. Raise the limit, add nodes, or send
+            fewer batches at once. First: `grep RssAnon /proc/$(pidof -s quell)/status`.
+
       - alert: QuellTokensInvalid
         expr: rate(quell_token_invalid_total[10m]) > 1
         for: 10m
@@ -793,6 +803,17 @@ groups:
             retry only for some hours. Quell does not roll back such an active version. First:
             `quell fn logs NAME`; then deploy a fix, or run `quell fn rollback NAME` if the previous
             version has the rules and event types that you need.
+
+      - alert: QuellFunctionOverloaded
+        expr: sum by (function) (increase(quell_function_overload_total[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.function }} gets more calls than it can answer in time'
+          description: >-
+            Callers gave up while their calls waited, so the nodes now run the newest calls first.
+            Checks, links and other functions are not affected. Make the function faster, or add
+            nodes. First: `quell fn status NAME`. If the metric counts `dropped` calls, have their
+            sender repeat its events.
 
       - alert: QuellAttributeMissing
         expr: increase(quell_function_denied_total{reason=~"missing_attribute:.+"}[10m]) > 0

@@ -402,6 +402,10 @@ tests:
       - {series: 'quell_function_counted_total{instance="n2", outcome="spent"}', values: '0 0 4x30'}
       - {series: 'quell_function_kept_ahead_nodes{instance="n1"}', values: '0x30'}
       - {series: 'quell_function_kept_ahead_nodes{instance="n2"}', values: '1x30'}
+      - {series: 'quell_function_overload_total{instance="n1", function="crm"}', values: '0 0 4x30'}
+      - {series: 'quell_function_overload_total{instance="n1", function="hook"}', values: '7x30'}
+      - {series: 'quell_memory_refused_total{instance="n1"}', values: '7x30'}
+      - {series: 'quell_memory_refused_total{instance="n2"}', values: '0 0 4x30'}
       - {series: 'quell_function_loosened_total{instance="n1", function="check"}', values: '7x30'}
       - {series: 'quell_function_loosened_total{instance="n2", function="check"}', values: '0 0 4x30'}
     promql_expr_test:
@@ -422,6 +426,8 @@ tests:
           - {labels: '{alertname="QuellFunctionStateRefuses", instance="n1"}', value: 1}
           - {labels: '{alertname="QuellFunctionClockAhead", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellFunctionReverted"}', value: 1}
+          - {labels: '{alertname="QuellFunctionOverloaded"}', value: 1}
+          - {labels: '{alertname="QuellBatchesExceedMemory", instance="n2"}', value: 1}
           - {labels: '{alertname="QuellShadowLoosens", instance="n2"}', value: 1}
 
   - name: a cluster of which every node was off

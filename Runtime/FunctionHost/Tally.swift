@@ -69,6 +69,8 @@ public final class Tally: Sendable {
     private let firstSender = Atomic<UInt64>(0)
     private let hasMoreSenders = Atomic<Bool>(false)
 
+    package let overload: OverloadTally = OverloadTally()
+
     init() {}
 
     /// Counts an answered call and how long it took.

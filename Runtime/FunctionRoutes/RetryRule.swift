@@ -38,7 +38,7 @@ package enum RetryRule {
     }
 
     /// The status to send instead of this one.
-    func status(for status: HTTPStatus) -> HTTPStatus {
+    package func status(for status: HTTPStatus) -> HTTPStatus {
         guard status.code >= 400 else { return status }
         return switch self {
         case .anyFailure: status

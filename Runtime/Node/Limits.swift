@@ -151,6 +151,8 @@ enum Limits {
     /// Nanoseconds for which a webhook without a clear tenant is a finding: an hour, so that the
     /// provider's first retries keep it raised.
     static let ambiguousWebhookNanos: UInt64 = 3_600_000_000_000
+    /// Nanoseconds for which a finding names an overloaded function: the window of its alert.
+    static let overloadNoteNanos: UInt64 = 600_000_000_000
     /// Nanoseconds between two lines of the log about strangers at the peer port: 1,440 a day.
     static let strangersNanos: UInt64 = 60_000_000_000
     /// Nanoseconds for every serving loop to answer a probe: a turn each.

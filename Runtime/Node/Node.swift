@@ -16,6 +16,7 @@ import NodeAPI
 import NodeCatalog
 public import NodeConfig
 import NodeShared
+import Servers
 import Serving
 import Storage
 import Suppression
@@ -324,6 +325,8 @@ public enum Node {
             log: parts.log,
             review: ReviewFolder(parts.config.mailReviewFolder)
         )
+        let limit: Int = Int(parts.config.memoryLimitBytes)
+        let budget: MemoryBudget? = limit > 0 ? MemoryBudget(limitBytes: limit) : nil
         for thread in threads {
             thread.begin(
                 ServingStart(
@@ -336,7 +339,8 @@ public enum Node {
                     state: parts.state,
                     desk: desk,
                     live: parts.live,
-                    opening: parts.opening
+                    opening: parts.opening,
+                    budget: budget
                 )
             )
         }

@@ -151,6 +151,8 @@ public struct Config: Sendable {
     public var runsWasm: Bool
     /// Absolute path of the folder with `NAME.wasm`; nil: what ships beside the program.
     public var functionsFolder: String?
+    /// Bytes that the process may use; 0 for no limit.
+    public var memoryLimitBytes: UInt64
     /// Bytes that functions may keep.
     public var stateMemoryBytes: Int
     /// Least severe level that is logged.
@@ -392,6 +394,11 @@ public struct Config: Sendable {
         )
         let folder = reader.text(.functionsFolder, default: "")
         functionsFolder = folder.isEmpty ? nil : absolute(folder)
+        memoryLimitBytes = try reader.bytes(
+            .memoryLimit,
+            default: MemoryLimit.ofThisProcess,
+            in: Limits.memoryLimitRange
+        )
         let stateMemory = try reader.bytes(
             .stateMemory,
             default: UInt64(Cluster.Limits.stateMemoryBytes),

@@ -154,6 +154,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case functions = "functions"
     /// Where their modules are.
     case functionsFolder = "functions_dir"
+    /// The memory that large batches must leave the process within.
+    case memoryLimit = "memory_limit"
     /// How much functions may keep.
     case stateMemory = "state_memory"
     /// Least severe level that is logged.

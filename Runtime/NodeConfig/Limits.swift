@@ -43,6 +43,8 @@ package enum Limits {
     static let cacheMemoryBytes: UInt64 = 64 << 20
     /// Bytes that it may be told: 16 MiB still serve 64 loops; 64 GiB are more than a list needs.
     static let cacheMemoryRange: ClosedRange<UInt64> = 16 << 20...64 << 30
+    /// Bytes of `memory_limit`.
+    static let memoryLimitRange: ClosedRange<UInt64> = 0...16_384 << 30
     /// Bytes of `denial_memory`.
     static let denialMemoryRange: ClosedRange<UInt64> = 0...64 << 30
     /// Bytes that functions may keep on a node, as an operator may set it.

@@ -57,6 +57,11 @@ package enum Limits {
     package static let checksPerTurnCount = 512
     /// The fewest lookups that are made together; preparing that costs about one lookup.
     static let batchedLookupsCount: Int = 8
+    /// The most lookups between two looks at the clock; a cold disk reads that many in parallel.
+    static let lookupsPerGroupCount: Int = 64
+    /// Nanoseconds after which a piece of a batch stops reading from the disk: twice what 512
+    /// lookups take in the page cache.
+    static let coldPieceNanos: UInt64 = 2_000_000
     /// Questions of cache nodes that a serving loop reads for at once: 512 people each, some 2 ms.
     static let readingsPerLoopCount = 8
     /// Nanoseconds after which the node loop reads for a question that a serving loop did not.

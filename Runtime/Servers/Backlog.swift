@@ -1,39 +1,119 @@
-// The connections whose requests must wait, in one queue for each tenant and size of request.
+// The connections whose requests must wait, and whose turn is next.
 //
-// The queues take turns, so a tenant with 24 connections gets as much time as a tenant with one.
+//     short requests ── each tenant ── its checks, its recipients' links
+//     long work ─────┬─ each tenant ── its batches, each of its functions
+//                    └─ each function whose caller is not known yet ── each `?tenant=`
+//
+// At every level, the branches get equal time (deficit round robin; Shreedhar and Varghese, 1995).
+// More connections, more functions or slower calls therefore win no larger share, and a short
+// request waits for one piece of long work.
 
-/// Which queue a connection's next request belongs to.
-struct Lane: Equatable {
-    /// The sender, by the service's number for it; 0 where the service knows none.
-    let owner: UInt64
-    let isBatch: Bool
+/// The queue that a connection's next request belongs to.
+public struct Lane: Equatable, Sendable {
+    enum Work { case request, link, batch, call }
+
+    fileprivate(set) var work: Work
+    fileprivate let group: UInt64
+    fileprivate let queue: UInt64
+
+    /// A check or another API request; `tenant` is 0 if there is none, as for a health probe.
+    public static func request(of tenant: UInt64) -> Lane {
+        Lane(work: .request, group: tenant, queue: 0)
+    }
+
+    /// A recipient's link.
+    public static func link(of tenant: UInt64) -> Lane {
+        Lane(work: .link, group: tenant, queue: 1)
+    }
+
+    /// A call of the function whose name has this hash.
+    public static func call(of function: UInt64, by tenant: UInt64) -> Lane {
+        Lane(work: .call, group: tenant, queue: function)
+    }
+
+    /// A call whose tenant is not proved yet; a claim divides only the function's own share.
+    public static func call(of function: UInt64, claiming tenant: UInt64) -> Lane {
+        Lane(work: .call, group: function, queue: tenant)
+    }
+
+    var isLong: Bool { work == .batch || work == .call }
+
+    /// The lane of the same request if it is large.
+    var forBatch: Lane { work == .request ? Lane(work: .batch, group: group, queue: 0) : self }
 }
 
-/// Queues in the order of their next turns; none is empty.
+/// The queues of one server.
 struct Backlog<Item> {
-    private var queues: [(lane: Lane, items: ArraySlice<Item>)] = []
+    private final class Branch {
+        let key: UInt64
+        /// The time that the branch has used and not yet paid for by passing a turn.
+        var usedNanos: UInt64 = 0
+        /// In the order of their turns. An empty one stays until it has paid.
+        var branches: [Branch] = []
+        /// Only at the lowest level.
+        var queue: RequestQueue<Item>?
 
-    var isEmpty: Bool { queues.isEmpty }
+        init(key: UInt64) { self.key = key }
 
-    func contains(_ lane: Lane) -> Bool { queues.contains { $0.lane == lane } }
+        var isEmpty: Bool { queue?.isEmpty ?? branches.allSatisfy(\.isEmpty) }
 
-    mutating func append(_ item: Item, to lane: Lane) {
-        guard let at = queues.firstIndex(where: { $0.lane == lane }) else {
-            return queues.append((lane, [item]))
+        func find(_ key: UInt64) -> Branch? { branches.first { $0.key == key } }
+
+        func findOrAdd(_ key: UInt64) -> Branch {
+            if let found = find(key) { return found }
+            let added: Branch = Branch(key: key)
+            branches.append(added)
+            return added
         }
-        queues[at].items.append(item)
+
+        /// Moves the branch whose turn it is to the front; some branch must have an item.
+        func advance() -> Branch {
+            while true {
+                let first: Branch = branches[0]
+                if first.usedNanos >= Limits.backlogTurnNanos {
+                    first.usedNanos -= Limits.backlogTurnNanos
+                    branches.append(branches.removeFirst())
+                } else if first.isEmpty {
+                    branches.removeFirst()
+                } else {
+                    return first
+                }
+            }
+        }
     }
 
-    /// Removes the first item of the queue whose turn it is.
-    mutating func next() -> (lane: Lane, item: Item)? {
-        guard !queues.isEmpty else { return nil }
-        let next: (lane: Lane, item: Item) = (queues[0].lane, queues[0].items.removeFirst())
-        if queues[0].items.isEmpty { queues.removeFirst() }
-        return next
+    private let root: Branch = Branch(key: 0)
+
+    var isEmpty: Bool { root.isEmpty }
+
+    /// The queues of function calls.
+    var callQueues: [RequestQueue<Item>] {
+        (root.find(1)?.branches ?? []).flatMap(\.branches).compactMap(\.queue).filter(\.hasCalls)
     }
 
-    /// Moves a queue that has used up a time slice behind all others.
-    mutating func endTurn(of lane: Lane) {
-        if queues.first?.lane == lane { queues.append(queues.removeFirst()) }
+    func contains(_ lane: Lane) -> Bool {
+        root.find(lane.isLong ? 1 : 0)?.find(lane.group)?.find(lane.queue)?.isEmpty == false
+    }
+
+    func append(_ item: Item, to lane: Lane, nowNanos: UInt64) {
+        let leaf: Branch =
+            root.findOrAdd(lane.isLong ? 1 : 0).findOrAdd(lane.group).findOrAdd(lane.queue)
+        if leaf.queue == nil { leaf.queue = RequestQueue(hasCalls: lane.work == .call) }
+        leaf.queue?.append(item, nowNanos: nowNanos)
+    }
+
+    /// Removes the item whose turn it is; call `charge` when it is served.
+    func next(nowNanos: UInt64) -> Item? {
+        isEmpty ? nil : root.advance().advance().advance().queue?.next(nowNanos: nowNanos)
+    }
+
+    /// Records the time that the last item took.
+    func charge(nanos: UInt64) {
+        guard !isEmpty else { return root.branches.removeAll() }
+        var branch: Branch = root
+        while let first = branch.branches.first {
+            first.usedNanos += min(nanos, Limits.backlogChargeNanos)
+            branch = first
+        }
     }
 }

@@ -49,6 +49,14 @@ class Connection: StreamOwner {
     /// Bytes of an unfinished request that the server has counted, and on whose account.
     private var kept = 0
     private var payer: Payer?
+    /// The current request's share of the process's memory.
+    final var reservation: MemoryBudget.Reservation?
+    /// That of the response that is still being sent.
+    private var responseReservation: MemoryBudget.Reservation?
+    /// The current request is a queued function call, which runs even if its caller resets.
+    private(set) final var hasKeptCall: Bool = false
+    /// The stream has ended, and the connection keeps its seat for that call.
+    private var isOrphaned: Bool = false
 
     /// Takes a seat; `answerBytes` is the most that one turn may add to a full queue of answers.
     init(_ home: Server, _ place: Place, _ stream: Stream, answerBytes: Int) {
@@ -64,8 +72,14 @@ class Connection: StreamOwner {
     /// Serves what is ready, up to the bound of a turn.
     func serveReady(in slice: TimeSlice) { preconditionFailure("each protocol serves") }
 
-    /// Whose work the next turn of this connection is; see `Lane`.
-    var owner: UInt64 { 0 }
+    /// The queue in which the next turn of this connection waits.
+    var lane: Lane { .request(of: 0) }
+
+    /// Notes that the request waits in a queue of function calls.
+    func keepCall() {
+        hasKeptCall = true
+        if hasPeerFinished { home.mustReviewCalls = true }
+    }
 
     /// Whether that turn probably takes much longer than a single check.
     var isBatch: Bool { phase == .ready && input.count > Limits.smallRequestBytes }
@@ -124,9 +138,12 @@ class Connection: StreamOwner {
         home.list(self)
     }
 
+    /// Notes that the server has taken the connection out of its queue.
+    final func unlist() { isListed = false }
+
     /// `serveReady`, or reading on; afterwards there is at most one entry in the list again.
     final func takeTurn(in slice: TimeSlice) {
-        isListed = false
+        unlist()
         guard phase == .leaving else { return serveReady(in: slice) }
         if !hasPeerFinished { stream.startReading() }
     }
@@ -170,12 +187,15 @@ class Connection: StreamOwner {
 
     /// The request is answered, or never will be.
     final func keepNothing() {
+        hasKeptCall = false
+        if reservation != nil { responseReservation = reservation.take() }
         if kept > 0 { _ = home.keeps(0, insteadOf: &kept, of: payer) }  // less is always possible
     }
 
     /// Sends the answers since the last flush in one write, or the next part of a large one.
     final func flush() {
         isDirty = false
+        if isOrphaned, !hasKeptCall { return finish() }
         guard !stream.isClosing else { return giveBack() }
         let end: Int = min(output.count, flushedBytes + Limits.writeBytesPerTurn)
         write(flushedBytes..<end)
@@ -187,6 +207,7 @@ class Connection: StreamOwner {
         }
         flushedBytes = 0
         output.removeAll(keepingCapacity: true)
+        if responseReservation != nil, stream.queuedBytes == 0 { responseReservation = nil }
         if isSending, stream.queuedBytes < Limits.writeQueueBytes { list() }
         if phase == .leaving, !hasShutDown {
             hasShutDown = true
@@ -213,6 +234,12 @@ class Connection: StreamOwner {
         markDirty()
         if !hasPeerFinished { stream.startReading() }
         abandon()
+    }
+
+    /// Closes the connection now, and drops a call that it has kept.
+    final func close() {
+        hasKeptCall = false
+        if isOrphaned { finish() } else { stream.close() }
     }
 
     /// Closes a connection that owes no response.
@@ -311,6 +338,7 @@ class Connection: StreamOwner {
 
     final func streamFinished(_ stream: Stream) {
         hasPeerFinished = true
+        if hasKeptCall { home.mustReviewCalls = true }
         if phase == .leaving {
             if hasShutDown { closeIfDone() }
         } else if isOwedBytes {
@@ -320,6 +348,7 @@ class Connection: StreamOwner {
 
     final func streamDrained(_ stream: Stream) {
         watch.drained()
+        if output.isEmpty { responseReservation = nil }
         if phase == .ready || isSending { list() }
         if phase == .leaving, hasShutDown { closeIfDone() }
         if home.isDraining { drain() }
@@ -328,11 +357,23 @@ class Connection: StreamOwner {
     final func streamEnded(_ stream: Stream, reason: EndReason) {
         if reason == .overflow { home.traffic.stalled += 1 }
         endHandshake(nil)
-        phase = .leaving
         output.removeAll(keepingCapacity: true)
         flushedBytes = 0
+        guard hasKeptCall else { return finish() }
+        (isOrphaned, hasPeerFinished, home.mustReviewCalls) = (true, true, true)
+        // A call that waited for its caller to read earlier responses is in no queue.
+        if phase == .ready { list() }
+        home.wake()
+    }
+
+    /// Frees the seat, once the stream has ended.
+    private func finish() {
+        isOrphaned = false
+        phase = .leaving
+        output.removeAll(keepingCapacity: true)
         giveBack()
         keepNothing()
+        responseReservation = nil
         home.forget(place)
         abandon()
     }

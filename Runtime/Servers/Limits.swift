@@ -63,6 +63,45 @@ enum Limits {
     /// one-click request has about 800, and so have 25 addresses.
     static let smallRequestBytes: Int = 2_048
 
+    /// Nanoseconds for which a branch of the backlog is served in one turn: a time slice.
+    static let backlogTurnNanos: UInt64 = 1_000_000
+
+    /// The most nanoseconds that one request is charged, so that a frozen process costs its tenant
+    /// no more than a slow call does.
+    static let backlogChargeNanos: UInt64 = 1_000_000_000
+
+    /// Nanoseconds for which the newest call goes first after a caller has left. A caller that
+    /// then waits for a whole queue of patient ones still stays below `overdueCallNanos`.
+    static let newestFirstNanos: UInt64 = 5_000_000_000
+
+    /// Nanoseconds after which a call is refused while newer ones go first: beyond the timeouts of
+    /// providers, which are 10 to 15 s, and below the 60 s of common load balancers.
+    static let overdueCallNanos: UInt64 = 30_000_000_000
+
+    /// A client that closes its side within so many nanoseconds has only finished sending, and its
+    /// leaving says nothing about load.
+    static let halfCloseNanos: UInt64 = 100_000_000
+
+    /// One of so many calls is that of a departed caller, so that those run under lasting load too.
+    static let callsPerDepartedCall: Int = 16
+
+    /// Bytes of memory from which a batch is large: a body of 64 KiB, or 170 prepared messages.
+    static let largeBatchBytes: Int = 256 << 10
+
+    /// Bytes of memory of a usual batch of 1,000 prepared messages.
+    static let modestBatchBytes: Int = 2 << 20
+
+    /// The bytes of memory that a byte of a batch takes: the body, the route's copy, the parsed
+    /// addresses and their repetition in the response.
+    static let bodyCopiesCount: Int = 4
+
+    /// Percent of the memory limit up to which a tenant may add batches. At 512 MiB, a node that
+    /// has 150 MiB without them admits 16 full ones.
+    static let burstMemoryPercent: Int = 80
+
+    /// The same for a tenant's only batch, and for a modest one.
+    static let modestMemoryPercent: Int = 92
+
     /// Bytes of a connection that one flush encrypts and writes: about 0.3 ms.
     static let writeBytesPerTurn: Int = 262_144
 

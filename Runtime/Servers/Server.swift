@@ -35,6 +35,8 @@ public struct ServerBounds: Sendable {
     /// Bytes of unfinished requests that all connections may keep together, beyond 4 KiB each; the
     /// request that would exceed it is refused, small ones go on.
     public var unfinishedBytes = Limits.unfinishedBytes
+    /// The budget that large batches share with those of other servers; nil for none.
+    public var memory: MemoryBudget?
     /// Milliseconds between two looks at all deadlines; 0 leaves them to calls of `sweep`.
     public var sweepMilliseconds = Limits.sweepMilliseconds
 
@@ -59,6 +61,8 @@ public struct Traffic: Sendable {
     /// Requests refused because all together would have kept more than
     /// `ServerBounds.unfinishedBytes`.
     public internal(set) var crowded = 0
+    /// Large batches refused because they did not fit `ServerBounds.memory`.
+    public internal(set) var overMemory: Int = 0
     /// Bytes read from peers.
     public internal(set) var receivedBytes = 0
     /// Bytes given to the kernel or queued for it.
@@ -117,7 +121,9 @@ public class Server: ListenerOwner {
     private var freeSlots: [UInt32] = []
     private var peers: [PeerKey: Int] = [:]
     private var ready: [Connection] = []
-    private var backlog: Backlog<Connection> = Backlog()
+    private(set) final var backlog: Backlog<Connection> = Backlog()
+    /// Whether the next turn looks at the waiting function calls.
+    final var mustReviewCalls: Bool = false
     private var dirtied: [Connection] = []
     private var spare: [[UInt8]] = []
     private var unfinishedBytes = 0
@@ -288,6 +294,10 @@ public class Server: ListenerOwner {
     /// Serves new small requests for one time slice, and moves the others to the backlog.
     public final func serveArrivals() {
         handshakes?.deliver(on: self)
+        if mustReviewCalls {
+            mustReviewCalls = false
+            reviewCalls(keepingDeparted: bounds.connections / 2)
+        }
         guard !ready.isEmpty else { return }
         var arrivals: [Connection] = []
         swap(&ready, &arrivals)
@@ -295,11 +305,12 @@ public class Server: ListenerOwner {
         var isOver: Bool = false
         for connection in arrivals {
             let mustWait: Bool = isOver || connection.isBatch
-            // The owner is looked up only under load.
+            // The lane is looked up only under load.
             if mustWait || !backlog.isEmpty {
-                let lane: Lane = Lane(owner: connection.owner, isBatch: connection.isBatch)
-                if mustWait || backlog.contains(lane) {
-                    backlog.append(connection, to: lane)
+                let lane: Lane = connection.isBatch ? connection.lane.forBatch : connection.lane
+                if mustWait || lane.isLong || backlog.contains(lane) {
+                    if lane.work == .call { connection.keepCall() }
+                    backlog.append(connection, to: lane, nowNanos: loop.clock.nanoseconds())
                     continue
                 }
             }
@@ -317,9 +328,13 @@ public class Server: ListenerOwner {
     public final func serveBacklog() {
         guard hasBacklog else { return }
         let slice: TimeSlice = TimeSlice(loop.clock)
-        while let (lane, connection) = backlog.next() {
+        var began: UInt64 = loop.clock.nanoseconds()
+        while let connection = backlog.next(nowNanos: began) {
             connection.takeTurn(in: slice)
-            if slice.isOver { return backlog.endTurn(of: lane) }
+            let ended: UInt64 = loop.clock.nanoseconds()
+            backlog.charge(nanos: ended - began)
+            if slice.isOver { return }
+            began = ended
         }
     }
 
@@ -346,6 +361,7 @@ public class Server: ListenerOwner {
     /// - Parameter milliseconds: the new `now`; an argument, so that tests pass time by numbers.
     public final func sweep(now milliseconds: UInt64) {
         now = milliseconds
+        mustReviewCalls = hasBacklog
         for connection in slots { connection?.sweep() }
     }
 
@@ -373,7 +389,7 @@ public class Server: ListenerOwner {
         timer?.close()
         timer = nil
         handshakes?.results.close()
-        for connection in slots { connection?.stream.close() }
+        for connection in slots { connection?.close() }
         ready.removeAll()
         backlog = Backlog()
         dirtied.removeAll()
@@ -442,6 +458,19 @@ extension Server {
         unfinishedBytes = rest + bytes
         kept = bytes
         return true
+    }
+
+    /// Lets a request's share of the process's memory grow to `bytes`; false if that does not fit.
+    final func reserve(
+        _ bytes: Int,
+        in reservation: inout MemoryBudget.Reservation?,
+        for tenant: UInt64
+    ) -> Bool {
+        guard let budget = bounds.memory, bytes >= Limits.largeBatchBytes else { return true }
+        if reservation == nil { reservation = MemoryBudget.Reservation(in: budget, for: tenant) }
+        if reservation?.grow(to: bytes) == true { return true }
+        traffic.overMemory += 1
+        return false
     }
 
     /// An empty buffer.

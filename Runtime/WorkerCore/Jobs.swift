@@ -57,7 +57,8 @@ package final class JobQueue {
         for case let job as any Job in next {
             turn += 1
             (job.lastTurn, lastTurns[job.tenant]) = (turn, turn)
-            if job.step(on: worker) { jobs[job.exchange] = nil }
+            // A job that ends may have left its exchange to another.
+            if job.step(on: worker), jobs[job.exchange] === job { jobs[job.exchange] = nil }
             if slice.isOver { break }
         }
         if jobs.isEmpty { lastTurns.removeAll() }
@@ -69,6 +70,21 @@ package final class JobQueue {
         answer.unavailable(
             "This tenant is using its share of the \(Limits.jobsCount) concurrent long responses "
                 + "of this worker thread. Wait for one to finish."
+        )
+        return false
+    }
+
+    /// The same for a batch whose results take about so many bytes until they are sent.
+    func hasRoom(
+        for tenant: TenantID,
+        bytes: Int,
+        _ exchange: Exchange,
+        into answer: inout HTTPAnswer
+    ) -> Bool {
+        guard hasRoom(for: tenant, into: &answer) else { return false }
+        if worker.http?.reserve(bytes, for: exchange, of: tenant.raw) != false { return true }
+        answer.unavailable(
+            "This node is near its memory limit. Try again, or send smaller batches."
         )
         return false
     }
@@ -189,9 +205,14 @@ extension CheckJob {
     }
 
     /// Reads the records of the next piece, and asks the rules if one turn is enough for that.
-    private func beginPiece(of tenant: KnownTenant, on worker: WorkerContext) -> CheckService.Judged
-    {
-        let count: Int = worker.cache?.scanPieceCount ?? reply.pieceCount
+    ///
+    /// - Parameter readCount: the size of a shorter piece, whose records have just been read.
+    private func beginPiece(
+        of tenant: KnownTenant,
+        on worker: WorkerContext,
+        readCount: Int? = nil
+    ) -> CheckService.Judged {
+        let count: Int = readCount ?? worker.cache?.scanPieceCount ?? reply.pieceCount
         let piece = reply.addresses.piece(from: verdicts.count, count: count)
         // Each piece holds the lease against its own `now`; the answer names the oldest.
         let judged: CheckService.Judged = checks.judge(
@@ -202,6 +223,7 @@ extension CheckJob {
             needsTimes: reply.hasTimes,
             needsProviders: reply.needsProviders,
             mayPause: true,
+            mayStop: readCount == nil,
             scope,
             streamClass,
             tenant,
@@ -209,6 +231,9 @@ extension CheckJob {
             Caller(door: .http, exchange: exchange),
             into: &verdicts
         )
+        if case .reads(let read) = judged {
+            return beginPiece(of: tenant, on: worker, readCount: read)
+        }
         if case .asks = judged { return judged }
         age.noteLookup(on: worker)
         return judged

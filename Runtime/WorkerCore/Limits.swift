@@ -21,6 +21,8 @@ enum Limits {
     static let linksPerTurnCount = 128
     /// Bytes of a usual result with all headers; the most that a response reserves for each.
     static let resultBytes: Int = 1_536
+    /// Bytes of a verdict and its result without links, in a buffer that doubles as it fills.
+    static let plainResultBytes: Int = 256
     /// Addresses of a piece, however slow the tenant's rule is: each call has a fixed cost.
     static let smallestPieceCount: Int = 8
     /// Addresses of a piece for rules that have not been timed yet: one pipelined run over RESP.

@@ -26,6 +26,7 @@ package protocol HTTPResponder: AnyObject {
     func abort(_ exchange: Exchange)
     func resume(_ exchange: Exchange)
     func spend(_ exchange: Exchange) -> Bool
+    func reserve(_ bytes: Int, for exchange: Exchange, of tenant: UInt64) -> Bool
     func peer(of exchange: Exchange) -> PeerKey?
 }
 

@@ -137,6 +137,38 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
         ] { #expect(Cores.usable(of: 8, quota: text) == count, "\(text)") }
     }
 
+    @Test("the memory limit is the lowest of the control group and those above it")
+    func memoryLimit() {
+        let own = "/proc/self/cgroup"
+        let cases: [([String: String], UInt64)] = [
+            ([:], 0),
+            ([own: "0::/\n", "/sys/fs/cgroup/memory.max": "536870912\n"], 536_870_912),
+            ([own: "0::/\n", "/sys/fs/cgroup/memory.max": "max\n"], 0),
+            (
+                [
+                    own: "0::/system.slice/quell.service\n",
+                    "/sys/fs/cgroup/system.slice/quell.service/memory.max": "900\n",
+                    "/sys/fs/cgroup/system.slice/memory.max": "700\n",
+                ], 700
+            ),
+            (
+                [
+                    own: "5:cpu:/a\n4:memory:/docker/a\n0::/\n",
+                    "/sys/fs/cgroup/memory/memory.limit_in_bytes": "800\n",
+                ], 800
+            ),
+            (
+                [
+                    own: "4:memory:/\n",
+                    "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+                ], 0
+            ),
+        ]
+        for (files, bytes) in cases {
+            #expect(MemoryLimit.bytes { files[$0].map { Data($0.utf8) } } == bytes, "\(files)")
+        }
+    }
+
     @Test("voters are 1, 3 or 5 different names; peers are addresses or names")
     func cluster() throws {
         #expect(complaint("voters: [n1, n2]\n").contains("1, 3 or 5"))

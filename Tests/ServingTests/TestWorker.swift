@@ -164,6 +164,7 @@ final class TestWorker: HTTPResponder {
     func abort(_ exchange: Servers.Exchange) {}
     func resume(_ exchange: Servers.Exchange) {}
     func spend(_ exchange: Servers.Exchange) -> Bool { true }
+    func reserve(_ bytes: Int, for exchange: Servers.Exchange, of tenant: UInt64) -> Bool { true }
     func peer(of exchange: Servers.Exchange) -> PeerKey? { nil }
 }
 

@@ -393,6 +393,16 @@ final class HealthWatch {
                     + "the secret"
                 add(.warning, "webhook_tenant", problem, next)
             }
+            if let last: UInt64 = state.version?.tally.overload.lastNanos,
+                node.now().bootNanos < last + Limits.overloadNoteNanos,
+                node.catalog.has(.essentialStreams)
+            {
+                let problem: String =
+                    "function \(state.name) on \(name) got more calls than it could run in the "
+                    + "last ten minutes, and callers left without an answer"
+                let next: String = "make the function faster, or add nodes or `worker_threads`"
+                add(.note, "function_overload", problem, next)
+            }
             guard let why: String = state.problem else { continue }
             let problem: String = "function \(state.name) on \(name): \(why)"
             add(.warning, "function", problem, "see `quell fn status`")

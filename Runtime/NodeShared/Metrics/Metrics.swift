@@ -21,6 +21,7 @@ package final class LoopMetrics: Sendable {
     package let connections = Gauge()
     package let refusedRequests = Gauge()
     package let crowded = Gauge()
+    package let overMemory: Gauge = Gauge()
     package let turnedAway = Gauge()
     package let busyNanos = Gauge()
     /// Rises twice a second while the worker thread runs.
@@ -209,6 +210,7 @@ extension MetricsPage {
         page.sum(.connections, "gauge", loops.map { UInt64($0.connections.now) })
         page.sum(.refused, "counter", loops.map { UInt64($0.refusedRequests.now) })
         page.sum(.crowded, "counter", loops.map { UInt64($0.crowded.now) })
+        page.sum(.overMemory, "counter", loops.map { UInt64($0.overMemory.now) })
         page.sum(.turnedAway, "counter", loops.map { UInt64($0.turnedAway.now) })
         page.listeners(node.listeners)
         page.caches(node, loops)

@@ -37,6 +37,16 @@ extension MetricsPage {
                 )
             }
         }
+        head(.functionOverload, "counter")
+        for version in versions where version.spec.kind == .http {
+            for outcome in OverloadOutcome.allCases {
+                sample(
+                    .functionOverload,
+                    labels: version.labels + ",outcome=\"\(outcome.rawValue)\"",
+                    "\(version.tally.overload.count(of: outcome))"
+                )
+            }
+        }
         head(.functionDenied, "counter")
         for version in versions where version.spec.kind == .check {
             for (index, reason) in version.grants.terms.reasonNames.enumerated() {

@@ -35,6 +35,7 @@ enum MetricName: String, CaseIterable {
     case connections = "quell_http_open_connections"
     case refused = "quell_http_refused_total"
     case crowded = "quell_loop_crowded_total"
+    case overMemory = "quell_memory_refused_total"
     case turnedAway = "quell_loop_turned_away_total"
     case busy = "quell_loop_busy_seconds_total"
     case cacheHits = "quell_cache_hits_total"
@@ -97,6 +98,7 @@ enum MetricName: String, CaseIterable {
     case functionDenied = "quell_function_denied_total"
     case functionPostponed = "quell_function_postponed_total"
     case functionServerErrors = "quell_function_responses_5xx_total"
+    case functionOverload = "quell_function_overload_total"
     case functionReverted = "quell_function_reverted_state"
     case keptBytes = "quell_function_kept_bytes"
     case keptLimit = "quell_function_kept_limit_bytes"
@@ -188,6 +190,7 @@ enum MetricName: String, CaseIterable {
         case .crowded:
             "Requests over 4 KiB refused because the listener was already receiving 64 MiB "
                 + "of other requests."
+        case .overMemory: "Large batches refused because the node was near its memory limit."
         case .turnedAway:
             "Connections closed without a response because of a connection limit, too many "
                 + "errors from one client, or a missing PROXY header."
@@ -305,6 +308,8 @@ enum MetricName: String, CaseIterable {
         case .functionPostponed:
             "Messages postponed because the active check failed, and requests refused because "
                 + "a function that can suppress failed."
+        case .functionOverload:
+            "Calls that waited too long for an overloaded function, by outcome."
         case .functionReverted:
             "Whether the function was rolled back automatically and not activated again "
                 + "since (1 or 0)."

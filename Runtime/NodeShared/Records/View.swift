@@ -339,11 +339,16 @@ package struct View: ~Copyable {
     }
 
     /// Decides a run, from memory where that is enough.
+    ///
+    /// - Returns: how many queries are decided; with `mayStop`, a slow disk can make that fewer
+    ///   than all, but not none. The other decisions are then not to be used.
+    @discardableResult
     package mutating func decide(
         _ queries: [Query?],
         now: Instant,
+        mayStop: Bool = false,
         into decisions: inout [Decision]
-    ) {
+    ) -> Int {
         decisions.removeAll(keepingCapacity: true)
         let memory = memory()
         let known: Decision = mayAllow(now) ? .allow : .unknown
@@ -376,13 +381,42 @@ package struct View: ~Copyable {
             }
             decisions.append(decision)
         }
-        lookUp(queries, at: pending, now: now) { decisions[$0] = $1.decision }
+        return lookUp(queries, at: pending, now: now, mayStop: mayStop) {
+            decisions[$0] = $1.decision
+        }
     }
 
     /// Calls `body` with the position and the verdict of each query that needs its records.
+    ///
+    /// - Returns: the position before which all are done.
     private mutating func lookUp(
         _ queries: [Query?],
         at positions: [Int],
+        now: Instant,
+        mayStop: Bool,
+        _ body: (Int, Verdict) -> Void
+    ) -> Int {
+        var rest: ArraySlice<Int> = positions[...]
+        // The groups begin small, because the first reads show whether the records are in memory.
+        var count: Int = mayStop ? Limits.batchedLookupsCount : .max
+        while !rest.isEmpty {
+            lookUp(queries, at: rest.prefix(count), now: now, body)
+            rest = rest.dropFirst(min(count, rest.count))
+            guard let next = rest.first else { break }
+            if isOutOfTime(since: now) { return next }
+            count = min(2 * count, Limits.lookupsPerGroupCount)
+        }
+        return queries.count
+    }
+
+    /// Whether the disk has made a piece of a batch take too long.
+    private func isOutOfTime(since began: Instant) -> Bool {
+        Clock.bootNanoseconds() > began.bootNanos + Limits.coldPieceNanos && DiskReads.areRecent
+    }
+
+    private mutating func lookUp(
+        _ queries: [Query?],
+        at positions: ArraySlice<Int>,
         now: Instant,
         _ body: (Int, Verdict) -> Void
     ) {
@@ -431,12 +465,15 @@ package struct View: ~Copyable {
     /// Appends what `verdict` gives for each query, faster; nil stands for a malformed address.
     ///
     /// Without `needsTimes`, a denial may come from `denial_memory` and then lacks `since`.
+    /// `mayStop` and the result are as for `decide`.
+    @discardableResult
     package mutating func appendVerdicts(
         of queries: [Query?],
         now: Instant,
         needsTimes: Bool,
+        mayStop: Bool = false,
         to verdicts: inout [(Verdict, isValid: Bool)]
-    ) {
+    ) -> Int {
         let filter: RecipientFilter = memory().filter
         let denials: DenialTable? = needsTimes ? nil : filter.denials
         let unmarked: Verdict = mayAllow(now) ? .allow : .unknown
@@ -473,7 +510,10 @@ package struct View: ~Copyable {
             }
         }
         if hitsCount > 0 { door?.metrics.deniedFromMemory.add(hitsCount) }
-        lookUp(queries, at: pending, now: now) { verdicts[first + $0].0 = $1 }
+        if !denied.isEmpty { pending.sort() }
+        return lookUp(queries, at: pending, now: now, mayStop: mayStop) {
+            verdicts[first + $0].0 = $1
+        }
     }
 
     /// Asks again about what was allowed a while ago: somebody may have said stop meanwhile, and

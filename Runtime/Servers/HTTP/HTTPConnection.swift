@@ -40,8 +40,10 @@ final class HTTPConnection: Connection {
     private var forwarded: PeerKey?
     /// Who sends the body that is collected, as the service has said.
     private var payer: UInt64?
-    /// Who sends the body that is streamed.
-    private var bodyOwner: UInt64 = 0
+    /// Whether that body counts toward the process's memory budget.
+    private var isBudgeted: Bool = false
+    /// Where the pieces of a streamed body wait.
+    private var bodyLane: Lane = .request(of: 0)
 
     init(_ server: HTTPServer, _ place: Place, _ stream: Stream) {
         self.server = server
@@ -51,10 +53,17 @@ final class HTTPConnection: Connection {
         super.init(server, place, stream, answerBytes: Limits.answerBytes)
     }
 
-    override var owner: UInt64 {
-        guard phase == .ready else { return body == .none ? 0 : bodyOwner }
+    override var lane: Lane {
+        guard phase == .ready else { return body == .none ? .request(of: 0) : bodyLane }
         let bytes = input  // shared, not copied
-        return server.service.owner(head: framing.head, bytes: bytes.span)
+        let lane: Lane = server.service.lane(head: framing.head, bytes: bytes.span)
+        // Without its body, a call is only refused or begins to be read.
+        return lane.work == .call && framing.isAtBody ? .request(of: 0) : lane
+    }
+
+    override func keepCall() {
+        super.keepCall()
+        settle()  // reading may have paused, and only a read shows that the caller has left
     }
 
     override var isBatch: Bool { body != .none || super.isBatch }
@@ -63,7 +72,7 @@ final class HTTPConnection: Connection {
         if body != .none { offerBody() }
         if sending != .none { tellDrained() }
         var budget = Limits.requestsPerTurn
-        while phase == .ready, !stream.isClosing {
+        while phase == .ready, !stream.isClosing || hasKeptCall {
             // A reader that does not read is served no further; `streamDrained` lists it again.
             if stream.queuedBytes > Limits.writeQueueBytes { return }
             let isLate: Bool = budget < Limits.requestsPerTurn && slice.isOver
@@ -99,7 +108,7 @@ final class HTTPConnection: Connection {
     var closesAfterAnswer: Bool {
         !framing.head.keepAlive || server.isDraining || body != .none || framing.isAtBody
             || request >= server.options.requestsPerConnection
-            || hasPeerFinished && framing.cursor == input.count
+            || hasPeerFinished && framing.cursor == input.count || stream.isClosing
     }
 
     /// Begins an answer behind those that have not left yet.
@@ -166,9 +175,11 @@ final class HTTPConnection: Connection {
             closes: true,
             keepsOldAlive: false
         )
-        answer.start(refusal.status)
-        if refusal == .unfinished { answer.field("Retry-After", "2") }
-        answer.problem(refusal.status, detail: framing.detail(of: refusal))
+        if refusal == .unfinished {
+            answer.retryLater(statusWithoutRoom, framing.detail(of: refusal))
+        } else {
+            answer.problem(refusal.status, detail: framing.detail(of: refusal))
+        }
         output = answer.finish()
         recordResponse()
         leave()
@@ -267,7 +278,8 @@ final class HTTPConnection: Connection {
         switch plan() {
         case .unread where framing.head.isBodySmall: collect(limit: Limits.unfinishedFreeBytes)
         case .unread, .streamed: phase = .ready
-        case .whole(let limit, let payer): collect(limit: limit, payer: payer)
+        case .whole(let limit, let payer, let isBatch):
+            collect(limit: limit, payer: payer, isBatch: isBatch)
         }
     }
 
@@ -277,12 +289,12 @@ final class HTTPConnection: Connection {
         switch plan() {
         case .streamed:
             let bytes = input  // shared, not copied
-            bodyOwner = server.service.owner(head: framing.head, bytes: bytes.span)
+            bodyLane = server.service.lane(head: framing.head, bytes: bytes.span)
             beginBody()
         case .unread: serveOne()
-        case .whole(let limit, let payer):
+        case .whole(let limit, let payer, let isBatch):
             phase = .reading
-            collect(limit: limit, payer: payer)
+            collect(limit: limit, payer: payer, isBatch: isBatch)
             parse()
         }
     }
@@ -292,16 +304,23 @@ final class HTTPConnection: Connection {
         return server.service.plan(head: framing.head, bytes: bytes.span)
     }
 
-    private func collect(limit: Int, payer: UInt64? = nil) {
+    private func collect(limit: Int, payer: UInt64? = nil, isBatch: Bool = false) {
         self.payer = payer
+        isBudgeted = isBatch
         if case .refused(let refusal) = framing.allow(bodyBytes: limit) { return refuse(refusal) }
         let announced = framing.expectedBytes
-        guard keeps(announced, of: payer) else { return refuse(.unfinished) }
+        guard hasRoomForBody() else { return refuse(.unfinished) }
         // At once, as counted: a buffer that doubles as it fills takes up to twice that.
         if announced > Limits.unfinishedFreeBytes {
             input.reserveCapacity(framing.cursor + announced)
         }
         inviteBody()
+    }
+
+    private func hasRoomForBody() -> Bool {
+        let bytes: Int = framing.expectedBytes
+        let copies: Int = isBudgeted ? bytes * Limits.bodyCopiesCount : 0
+        return keeps(bytes, of: payer) && server.reserve(copies, in: &reservation, for: payer ?? 0)
     }
 
     // MARK: what its server and its stream ask
@@ -329,7 +348,7 @@ final class HTTPConnection: Connection {
         parse()
         if body != .none { parseBody() }
         // Chunks do not say how many will follow: they are counted as they come.
-        if phase == .reading, framing.isInBody, !keeps(framing.expectedBytes, of: payer) {
+        if phase == .reading, framing.isInBody, !hasRoomForBody() {
             refuse(.unfinished)
         }
         if phase == .ready {

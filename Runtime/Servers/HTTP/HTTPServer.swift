@@ -76,6 +76,13 @@ public final class HTTPServer: Server {
         return connection.stream.closedPeerSilenceMillis ?? 0 >= millis
     }
 
+    /// Reserves memory for a large response until it is sent; false if it does not fit.
+    public func reserve(_ bytes: Int, for exchange: Exchange, of tenant: UInt64) -> Bool {
+        guard let connection = connection(of: exchange) else { return true }
+        let total: Int = bytes + (connection.reservation?.bytes ?? 0)
+        return reserve(total, in: &connection.reservation, for: tenant)
+    }
+
     /// Ends a streamed answer.
     public func finish(_ exchange: Exchange) { waiting(exchange)?.finish() }
 

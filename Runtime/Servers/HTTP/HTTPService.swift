@@ -12,7 +12,8 @@ public enum BodyPlan: Sendable {
     /// Collected, then served; more than `limit` bytes is answered 413. 1 GiB is the most.
     /// `payer` is whoever the service knows to be behind it, by any number of its own: requests of
     /// one payer leave room for the others'.
-    case whole(limit: Int, payer: UInt64? = nil)
+    /// The body of a batch must also fit `ServerBounds.memory`.
+    case whole(limit: Int, payer: UInt64? = nil, isBatch: Bool = false)
     /// Handed over piece by piece, without bound. A request without a body is served all the same.
     case streamed
     /// Not taken, as the head alone decides: who asks may not, or there is no such route. `serve`
@@ -40,8 +41,14 @@ public protocol HTTPService: AnyObject {
     /// - Parameter bytes: where `head`'s offsets point; valid during the call only.
     func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan
 
-    /// A number for the tenant that sends a request, or 0; under load, the numbers take turns.
-    func owner(head: borrowing RequestHead, bytes: Span<UInt8>) -> UInt64
+    /// The queue in which a request waits under load.
+    func lane(head: borrowing RequestHead, bytes: Span<UInt8>) -> Lane
+
+    /// The status with which this request is refused for load, so that its sender repeats it.
+    func busyStatus(head: borrowing RequestHead, bytes: Span<UInt8>) -> HTTPStatus
+
+    /// Tells of a function call that waited too long in its lane.
+    func noteOverload(_ event: OverloadEvent, head: borrowing RequestHead, bytes: Span<UInt8>)
 
     /// Answers a whole request, or promises to.
     ///
@@ -132,7 +139,19 @@ extension HTTPService {
     public func drained(_ exchange: Exchange) {}
 
     /// The service has no tenants.
-    public func owner(head: borrowing RequestHead, bytes: Span<UInt8>) -> UInt64 { 0 }
+    public func lane(head: borrowing RequestHead, bytes: Span<UInt8>) -> Lane { .request(of: 0) }
+
+    /// The service's clients all repeat a request after a 503.
+    public func busyStatus(head: borrowing RequestHead, bytes: Span<UInt8>) -> HTTPStatus {
+        .unavailable
+    }
+
+    /// The service has no functions.
+    public func noteOverload(
+        _ event: OverloadEvent,
+        head: borrowing RequestHead,
+        bytes: Span<UInt8>
+    ) {}
 
     /// The service has no named routes.
     public func routeName(head: borrowing RequestHead, bytes: Span<UInt8>) -> String { "-" }

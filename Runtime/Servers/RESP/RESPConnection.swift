@@ -47,7 +47,7 @@ final class RESPConnection: Connection {
         super.init(server, place, stream, answerBytes: Limits.repliesBytes)
     }
 
-    override var owner: UInt64 { session.principal ?? 0 }
+    override var lane: Lane { .request(of: session.principal ?? 0) }
 
     /// Parses and serves, up to the bound of a turn.
     override func serveReady(in slice: TimeSlice) {

@@ -84,9 +84,10 @@ final class PublicService: HTTPService {
             }
         }
         return switch route {
-        case .optOut: .whole(limit: Limits.optOutBodyBytes, payer: payer)
+        // A tenant's links have room of their own, which its batches and webhooks cannot use up.
+        case .optOut: .whole(limit: Limits.optOutBodyBytes, payer: payer.map { ~$0 })
         case .check, .prepare, .observe, .links, .people, .importOrder, .fillAddresses:
-            .whole(limit: NodeAPI.Limits.batchBodyBytes, payer: payer)
+            .whole(limit: NodeAPI.Limits.batchBodyBytes, payer: payer, isBatch: true)
         case .imports: .streamed
         // Anybody may ask most functions, so no more is kept than one takes.
         case .function:
@@ -96,11 +97,6 @@ final class PublicService: HTTPService {
             )
         default: .whole(limit: NodeAPI.Limits.apiBodyBytes, payer: payer)
         }
-    }
-
-    func owner(head: borrowing RequestHead, bytes: Span<UInt8>) -> UInt64 {
-        guard let text = head.bearer(in: bytes) else { return 0 }
-        return (try? find(text))?.tenant.id.raw ?? 0
     }
 
     private enum BodyReader {
@@ -531,7 +527,7 @@ final class PublicService: HTTPService {
 
     /// Whose key this is. A worker presents one key for ever, and hashing it costs a third of a
     /// check; so the last few are remembered until the catalog changes.
-    private func find(_ text: [UInt8]) throws(Refused) -> RecognisedKey {
+    func find(_ text: [UInt8]) throws(Refused) -> RecognisedKey {
         for known in recognised where constantTimeEqual(known.text, text) { return known }
         guard let presented = ApiKey(text: text.span),
             let key = worker.catalog.key(hash: presented.hash),

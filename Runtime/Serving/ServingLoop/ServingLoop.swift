@@ -47,7 +47,9 @@ final class ServingLoop: Turn {
     private var shadowTimer: EventLoop.Timer?
     private var messages: [LoopMessage] = []
     private var isDraining = false
-    private var jobsWentLast: Bool = false
+    /// How much longer the jobs have run than the backlogs, while both had work.
+    private var jobsLeadNanos: Int64 = 0
+    private let budget: MemoryBudget?
     private var lastTurnNanos: UInt64 = 0
 
     init(index: Int, config: Config, loop: Loop, door: LoopDoor, _ start: ServingStart) throws {
@@ -60,6 +62,7 @@ final class ServingLoop: Turn {
         self.loop = loop
         self.door = door
         live = start.live
+        budget = start.budget
         // The HTTP server exists even if it does not listen: a loop without servers takes no turn.
         listeners = PublicListener.allCases.filter {
             $0 == .http || config.address(of: $0.kind) != nil
@@ -146,6 +149,7 @@ final class ServingLoop: Turn {
     private func open(_ listener: PublicListener, connections: Int) throws(LoopError) -> Server {
         var bounds = ServerBounds()
         bounds.connections = connections
+        bounds.memory = budget
         switch listener {
         case .http:
             var options = HTTPOptions()
@@ -221,19 +225,23 @@ final class ServingLoop: Turn {
         door.metrics.shadows.withLock { $0 = counts }
     }
 
-    /// Gives one time slice to the backlogs or to the jobs, which alternate while both have work.
+    /// Gives one time slice to the backlogs or to the jobs, which get equal time.
     private func doLongWork() {
         let hasBacklog: Bool = servers.contains(where: \.hasBacklog)
         guard hasBacklog || hasJobs else { return }
         send()  // what is finished does not wait for the slice
-        jobsWentLast = hasJobs && !(hasBacklog && jobsWentLast)
-        if jobsWentLast {
+        let isContended: Bool = hasBacklog && hasJobs
+        let isForJobs: Bool = isContended ? jobsLeadNanos < 0 : !hasBacklog
+        let began: UInt64 = worker.clock.nanoseconds()
+        if isForJobs {
             http.jobs.step()
             relayed.jobs.step()
             http.checks.pausedRuns.step()
         } else {
             for server in servers { server.serveBacklog() }
         }
+        let spent: Int64 = Int64(min(worker.clock.nanoseconds() - began, Limits.longestLeadNanos))
+        jobsLeadNanos = isContended ? jobsLeadNanos + (isForJobs ? spent : -spent) : 0
         if hasJobs { loop.again() }
     }
 
@@ -342,6 +350,7 @@ final class ServingLoop: Turn {
         door.metrics.connections.set(server.traffic.open)
         door.metrics.refusedRequests.set(server.counters.refusedInAll)
         door.metrics.crowded.set(servers.map(\.traffic.crowded).reduce(0, +))
+        door.metrics.overMemory.set(server.traffic.overMemory)
         let turnedAway = servers.map(\.traffic.turnedAwayInAll).reduce(0, +)
         door.metrics.turnedAway.set(turnedAway + server.counters.overBudget)
     }

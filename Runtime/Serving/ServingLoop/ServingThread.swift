@@ -11,6 +11,7 @@ import NodeAPI
 package import NodeCatalog
 package import NodeConfig
 package import NodeShared
+package import Servers
 package import Storage
 import Synchronization
 
@@ -26,6 +27,8 @@ package struct ServingStart: Sendable {
     let desk: MailCoordinator
     let live: LiveConfig
     let opening: Opening
+    /// Nil without a memory limit.
+    let budget: MemoryBudget?
 
     package init(
         store: Store,
@@ -37,7 +40,8 @@ package struct ServingStart: Sendable {
         state: StateDoor,
         desk: MailCoordinator,
         live: LiveConfig,
-        opening: Opening
+        opening: Opening,
+        budget: MemoryBudget?
     ) {
         self.store = store
         self.memory = memory
@@ -49,6 +53,7 @@ package struct ServingStart: Sendable {
         self.desk = desk
         self.live = live
         self.opening = opening
+        self.budget = budget
     }
 }
 

@@ -69,6 +69,12 @@ struct CheckReply {
         return NodeShared.Limits.checksPerTurnCount
     }
 
+    /// The memory that the verdicts and the response take.
+    var expectedBytes: Int {
+        if case .prepared = form { return addresses.count * Limits.resultBytes }
+        return addresses.count * Limits.plainResultBytes
+    }
+
     /// Whether prepared results are still missing for some of these verdicts.
     func lags(behind verdicts: [(Verdict, isValid: Bool)]) -> Bool {
         if case .prepared = form { writtenCount < verdicts.count } else { false }

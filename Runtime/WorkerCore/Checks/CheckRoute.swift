@@ -93,7 +93,8 @@ extension CheckService {
         let addresses = question.addresses
         var reply = CheckReply(addresses, as: form, record: record, tagged: tagged)
         guard addresses.count <= reply.pieceCount else {
-            guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
+            guard jobs.hasRoom(for: tenant.id, bytes: reply.expectedBytes, exchange, into: &answer)
+            else { return .answered }
             jobs[exchange] = CheckJob(exchange, question, reply, key, place, checks: self)
             return .later
         }
@@ -108,6 +109,7 @@ extension CheckService {
             needsTimes: reply.hasTimes,
             needsProviders: reply.needsProviders,
             mayPause: true,
+            mayStop: true,
             scope,
             streamClass,
             tenant,
@@ -118,7 +120,7 @@ extension CheckService {
         guard case .all(let staleness, let hashed) = judged else {
             let paused: PausedBatch? = if case .pauses(let batch) = judged { batch } else { nil }
             let job = CheckJob(exchange, question, reply, key, place, paused: paused, checks: self)
-            if paused == nil {
+            if case .asks = judged {
                 cache?.wait(WaitingCheck(job, caller))
             } else {
                 jobs[exchange] = job

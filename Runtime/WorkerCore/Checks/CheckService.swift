@@ -85,6 +85,9 @@ package final class CheckService {
         case asks(HashedAddresses)
         /// None has: the rules need several turns, each with `resume`. Only with `mayPause`.
         case pauses(PausedBatch)
+        /// None has: a slow disk has given only the records of so many first addresses, which are
+        /// in memory now. Only with `mayStop`.
+        case reads(count: Int)
     }
 
     /// Judges some addresses against one `now`.
@@ -99,6 +102,7 @@ package final class CheckService {
         needsTimes: Bool = true,
         needsProviders: Bool = false,
         mayPause: Bool = false,
+        mayStop: Bool = false,
         _ scope: Scope,
         _ streamClass: StreamClass,
         _ tenant: KnownTenant,
@@ -134,12 +138,17 @@ package final class CheckService {
             else { return .asks(hashed) }
             for at in queries.indices { verdicts.append((found[at], queries[at] != nil)) }
         } else {
-            worker.view.appendVerdicts(
+            let count: Int = worker.view.appendVerdicts(
                 of: queries,
                 now: asked,
                 needsTimes: needsTimes,
+                mayStop: mayStop,
                 to: &verdicts
             )
+            guard count == queries.count else {
+                verdicts.removeSubrange(first...)
+                return .reads(count: count)
+            }
         }
         for (position, text) in readings where addresses.ranges.indices.contains(position) {
             let at: Int = first + position - addresses.ranges.startIndex
@@ -191,11 +200,18 @@ package final class CheckService {
         worker.metrics.checkAnswer.record(nanoseconds: spent / times, times: times)
     }
 
-    /// Decides a run of RESP checks by the records; false if a cache node must wait for some.
-    func lookUp(_ run: inout PreparedChecks, for caller: Caller, now: Instant) -> Bool {
+    /// Decides a run of RESP checks by the records.
+    ///
+    /// - Returns: false if a cache node must wait for some, or with `mayStop` if the disk is slow.
+    func lookUp(
+        _ run: inout PreparedChecks,
+        for caller: Caller,
+        now: Instant,
+        mayStop: Bool = false
+    ) -> Bool {
         guard let cache else {
-            worker.view.decide(run.checks, now: now, into: &run.decisions)
-            return true
+            return worker.view.decide(run.checks, now: now, mayStop: mayStop, into: &run.decisions)
+                == run.checks.count
         }
         guard let found = cache.begin(caller, judging: run.checks, wantsReasons: false, now: now)
         else { return false }

@@ -34,7 +34,7 @@ final class WaitingCheck: Waiting {
     }
 }
 
-/// A run of checks over RESP that does.
+/// A run of checks over RESP that waits for an upstream node, or in a `ColdRun` for the disk.
 final class WaitingRun: Waiting {
     let caller: Caller
     private let principal: UInt64
@@ -59,10 +59,10 @@ final class WaitingRun: Waiting {
             run.decisions = run.decisions.map { $0 == .allow ? .unknown : $0 }
         }
         if checks.pauses(&run, caller.exchange, by: key, now: asked) { return true }
-        _ = worker.resp?.complete(caller.exchange) { replies in
-            checks.tighten(&self.run, by: key, now: asked)
-            checks.answer(&self.run, asked, into: &replies)
-        }
+        guard worker.resp?.awaits(caller.exchange) == true else { return true }
+        checks.tighten(&run, by: key, now: asked)
+        if checks.waitsForCaps(&run, of: tenant, caller.exchange) { return true }
+        _ = worker.resp?.complete(caller.exchange) { checks.answer(&self.run, asked, into: &$0) }
         return true
     }
 }

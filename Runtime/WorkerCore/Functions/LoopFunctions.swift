@@ -357,6 +357,11 @@ package final class LoopFunctions {
         tally.lastAmbiguousNanos = now
     }
 
+    /// Counts a call that waited too long for an `http` function.
+    package func noteOverload(_ name: [UInt8], _ outcome: OverloadOutcome, atNanos now: UInt64) {
+        direct[name]?.state.version?.tally.overload.add(outcome, atNanos: now)
+    }
+
     /// Counts events that the node decided about itself.
     package func count(_ name: [UInt8], _ times: Int, as outcome: EventOutcome) {
         guard !isQuiet else { return }

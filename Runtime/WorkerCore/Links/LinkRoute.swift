@@ -42,7 +42,10 @@ package struct AddressRoutes {
             job.write(into: &answer)
             return .answered
         }
-        guard jobs.hasRoom(for: tenant.id, into: &answer) else { return .answered }
+        let bytes: Int = addresses.count * Limits.resultBytes
+        guard jobs.hasRoom(for: tenant.id, bytes: bytes, exchange, into: &answer) else {
+            return .answered
+        }
         jobs[exchange] = job
         return .later
     }

@@ -152,9 +152,15 @@ package final class RESPCommands: RESPService {
         )
         if session.isTracking { note(run, batch, bytes, exchange) }
         let caller = Caller(door: .resp, exchange: exchange)
-        guard checks.lookUp(&run, for: caller, now: asked) else {
+        guard checks.lookUp(&run, for: caller, now: asked, mayStop: true) else {
+            let queries: [Query?] = run.checks
             let waiting = WaitingRun(run, caller, principal: principal)
-            worker.cache?.wait(waiting)
+            if let cache = worker.cache {
+                cache.wait(waiting)
+            } else {
+                checks.pausedRuns[exchange] =
+                    ColdRun(waiting, of: tenant.id, queries: queries, checks: checks)
+            }
             swap(&prepared, &checks.spareRun)
             return .later
         }

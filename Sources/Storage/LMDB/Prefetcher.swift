@@ -12,13 +12,13 @@ internal import Suppression
 internal import Synchronization
 
 /// Tells whether prefetching is worth its system calls; with cached files it is not.
-enum DiskReads {
+package enum DiskReads {
     private static let count: Atomic<Int> = Atomic<Int>(0)
     private static let nextCheckNanos: Atomic<UInt64> = Atomic<UInt64>(0)
     private static let recentUntilNanos: Atomic<UInt64> = Atomic<UInt64>(0)
 
     /// Whether this process has just read from a disk.
-    static var areRecent: Bool {
+    package static var areRecent: Bool {
         let now: UInt64 = monotonicNanoseconds()
         if now >= nextCheckNanos.load(ordering: .relaxed) {
             nextCheckNanos.store(now + Limits.diskReadsCheckNanos, ordering: .relaxed)

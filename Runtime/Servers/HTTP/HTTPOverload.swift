@@ -1,0 +1,85 @@
+// What an HTTP server does with the calls that wait for an overloaded function.
+//
+// RequestQueue.swift decides their order. This file tells the queues who has left, and refuses or
+// drops what they give back.
+
+internal import EventLoop
+internal import Wire
+
+/// What became of a call that waited for its function.
+public enum OverloadEvent: Sendable {
+    /// The caller closed its connection; the call stays in the queue.
+    case left
+    /// The call waited too long behind newer ones, and did not run.
+    case refused
+    /// The caller had left, and the server needed its connection back; the call did not run.
+    case dropped
+}
+
+extension Server {
+    /// Finds the callers that have left, and those that have waited too long.
+    final func reviewCalls(keepingDeparted mostCount: Int) {
+        let queues: [RequestQueue<Connection>] = backlog.callQueues
+        let now: UInt64 = loop.clock.nanoseconds()
+        for queue in queues {
+            for left in queue.setAside(nowNanos: now, where: \.hasPeerFinished) {
+                (left as? HTTPConnection)?.report(.left)
+            }
+            while let overdue = queue.removeOverdue(nowNanos: now) {
+                (overdue as? HTTPConnection)?.refuseCall()
+            }
+        }
+        let excess: Int = queues.reduce(0) { $0 + $1.departedCount } - mostCount
+        for _ in 0..<max(excess, 0) {
+            let longest: RequestQueue<Connection>? =
+                queues.max { $0.departedCount < $1.departedCount }
+            let dropped: Connection? = longest?.removeOldestDeparted()
+            (dropped as? HTTPConnection)?.report(.dropped)
+            dropped?.close()
+        }
+    }
+}
+
+extension HTTPConnection {
+    fileprivate func report(_ event: OverloadEvent) {
+        guard phase == .ready else { return }
+        let bytes: [UInt8] = input  // shared, not copied
+        server.service.noteOverload(event, head: framing.head, bytes: bytes.span)
+    }
+
+    fileprivate func refuseCall() {
+        guard phase == .ready else { return }
+        report(.refused)
+        unlist()
+        request += 1
+        server.counters.requests += 1
+        let (isLast, bytes): (Bool, [UInt8]) = (closesAfterAnswer, input)
+        recordRequest(bytes.span)
+        var answer: HTTPAnswer = startAnswer(closes: isLast)
+        answer.retryLater(
+            server.service.busyStatus(head: framing.head, bytes: bytes.span),
+            "This function gets more calls than it can run, and did not run this one. "
+                + "Send it again."
+        )
+        keep(answer, .answered)
+        endExchange(isLast: isLast)
+        if phase == .ready { list() }
+        settle()
+    }
+
+    /// The status for a request whose body the server has no room for.
+    var statusWithoutRoom: HTTPStatus {
+        var head: RequestHead = framing.head
+        head.body = .absent
+        let bytes: [UInt8] = input  // shared, not copied
+        return server.service.busyStatus(head: head, bytes: bytes.span)
+    }
+}
+
+extension HTTPAnswer {
+    mutating func retryLater(_ status: HTTPStatus, _ detail: String) {
+        start(status)
+        field("Retry-After", "2")
+        problem(status, detail: detail)
+    }
+}

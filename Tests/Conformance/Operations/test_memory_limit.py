@@ -1,0 +1,60 @@
+"""Large batches share one memory budget, and nothing else is refused for it."""
+
+import json
+import socket
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from api import Api, one_click
+from cluster import DEADLINE, address, anonymous_bytes, eventually, split
+
+
+def limited(cluster, limit):
+    cluster.node.stop()
+    cluster.node.run(env={"QUELL_MEMORY_LIMIT": limit})
+    return cluster.node
+
+
+def batch(count, name="a"):
+    people = [f"{name}{number}@example.com" for number in range(count)]
+    return json.dumps({"stream": "marketing", "topic": "news", "addresses": people})
+
+
+def test_a_node_at_its_limit_admits_one_large_batch_and_all_small_requests(fresh):
+    node = limited(fresh(), "1MiB")
+    api = Api(node)
+    assert api.send("POST", "/v1/prepare", batch(1_000)).status == 200
+    with socket.create_connection(split(node.http), DEADLINE) as upload:
+        upload.sendall(
+            f"POST /v1/check HTTP/1.1\r\nHost: quell\r\nAuthorization: Bearer {api.key}\r\n"
+            "Content-Type: text/plain\r\nContent-Length: 4000000\r\n\r\n".encode() + bytes(3 << 20))
+        eventually(lambda: api.send("POST", "/v1/prepare", batch(1_000)).status == 503, "a refusal")
+        # New connections reach both threads. The long addresses are refused before they are read.
+        for path, body in [("/v1/prepare", batch(1_000)), ("/v1/links", batch(1_000)),
+                           ("/v1/check", batch(2_000)), ("/v1/check", batch(1_000, "a" * 60))] * 3:
+            refused = api.send("POST", path, body)
+            assert (refused.status, refused.header("Retry-After")) == (503, "2"), refused
+        assert api.send("POST", "/v1/prepare", batch(150)).status == 200
+        assert one_click(node, api.token(address())).status == 200
+        eventually(lambda: node.metric("quell_memory_refused_total") == 13, "the count")
+    eventually(lambda: api.send("POST", "/v1/prepare", batch(1_000)).status == 200, "free memory")
+
+
+@pytest.mark.alone
+def test_a_burst_on_eight_threads_fits_512_mib(fresh):
+    cluster = fresh("--loops", "8", caches=0)
+    node, body = limited(cluster, "512MiB"), batch(10_000)
+
+    def burst(count):
+        peak = 0
+        with ThreadPoolExecutor(count) as pool:
+            sent = [pool.submit(lambda: Api(node).send("POST", "/v1/prepare", body).status)
+                    for _ in range(count)]
+            while not all(one.done() for one in sent):
+                peak = max(peak, anonymous_bytes(node.pid))
+        return Counter(one.result() for one in sent), peak
+    assert burst(16)[0] == {200: 16}
+    statuses, peak = burst(150)
+    assert set(statuses) <= {200, 503} and statuses[200] >= 16 and peak < 512 << 20

@@ -1,0 +1,44 @@
+// Which large batches a process with a memory limit admits.
+
+import Testing
+
+@testable import Servers
+
+private let mebibyte = 1 << 20
+
+@Suite struct MemoryBudgetTests {
+    private func budget(usedMiB: Int) -> MemoryBudget {
+        MemoryBudget(limitBytes: 512 * mebibyte) { usedMiB * mebibyte }
+    }
+
+    private func admit(
+        _ count: Int,
+        ofMiB size: Int = 16,
+        for tenant: UInt64 = 1,
+        to budget: MemoryBudget
+    ) -> [MemoryBudget.Reservation] {
+        (0..<count).map { _ in MemoryBudget.Reservation(in: budget, for: tenant) }
+            .filter { $0.grow(to: size * mebibyte) }
+    }
+
+    @Test("a burst stops short of the limit, and its memory is free again afterwards")
+    func burst() {
+        let budget = budget(usedMiB: 150)
+        for _ in 0..<2 { #expect(admit(150, to: budget).count == 16) }
+    }
+
+    @Test("one tenant's burst leaves room for another tenant, and for usual batches")
+    func headroom() {
+        let budget = budget(usedMiB: 150)
+        withExtendedLifetime(admit(150, to: budget)) {
+            #expect(admit(5, for: 2, to: budget).count == 1)
+            #expect(admit(20, ofMiB: 2, to: budget).count == 20)
+        }
+    }
+
+    @Test("a process that is at its limit still admits one batch")
+    func alwaysOne() {
+        let held = admit(5, to: budget(usedMiB: 600))
+        #expect(held.count == 1 && held[0].grow(to: 100 * mebibyte))
+    }
+}
