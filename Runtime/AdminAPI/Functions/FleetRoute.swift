@@ -110,6 +110,8 @@ extension AdminService {
                 json.field("digest", hexText(digest.bytes))
                 json.callCounts(one.total)
                 json.field("cache", report.isCache)
+                json.field("id", hexText(report.node.raw))
+                json.field("region", report.region)
                 json.endObject()
             }
         }

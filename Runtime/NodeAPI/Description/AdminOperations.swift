@@ -444,7 +444,7 @@ extension AdminRoute: DescribedRoutes {
                 answer: .object([
                     "node": .text, "engine": Shape.text.orNull, "functions": .list(.function),
                     "activations": .list(.anyObject), "versions": .list(.anyObject),
-                    "banned": .list(.anyObject), "figures": .list(.anyObject),
+                    "banned": .list(.anyObject), "figures": .list(.functionFigures),
                     "fleet_reports": .flag,
                 ])
             )
@@ -741,6 +741,13 @@ extension Shape {
             "lines": functionLines, "faults": functionFaults, "debug_lines": functionLines,
         ]
     ).named("FunctionStatus")
+    /// The optional members are absent for a node that sends no fleet report.
+    fileprivate static let functionFigures: Shape = object(
+        ["node": text, "name": text, "digest": text, "calls": count, "failed": count],
+        optional: [
+            "id": id, "region": text, "cache": flag, "responses_5xx": count, "responses_503": count,
+        ]
+    )
     fileprivate static let member = object([
         "name": text, "node_id": id, "epoch": id, "zone": text, "region": text, "role": text,
         "holds": text, "address": text, "state": text, "incarnation": count,
