@@ -14,6 +14,7 @@ static const unsigned char script[] = {
 #embed "page/requests.js" suffix(,)
 #embed "page/session.js" suffix(,)
 #embed "page/navigation.js" suffix(,)
+#embed "page/patch.js" suffix(,)
 #embed "page/health.js" suffix(,)
 #embed "page/traffic.js" suffix(,)
 #embed "page/records.js" suffix(,)
@@ -21,6 +22,8 @@ static const unsigned char script[] = {
 #embed "page/addresses.js" suffix(,)
 #embed "page/deliverability.js" suffix(,)
 #embed "page/functions.js" suffix(,)
+#embed "page/rates.js" suffix(,)
+#embed "page/trials.js" suffix(,)
 #embed "page/lists.js" suffix(,)
 #embed "page/voters.js" suffix(,)
 #embed "page/start.js"

@@ -7,7 +7,8 @@ async function suppressionList() {
       make("code", {}, "quell addresses on"), ".")];
   }
   const { tenant } = viewer;
-  const { streams } = await get("v1/streams", { tenant });
+  const known = await settled(get("v1/streams", { tenant }));
+  const { streams = [] } = known;
   const choice = (name, words, title) => make("select", { name },
     new Option("All", ""), words.map((word) => new Option(title(word), word)));
   const stops = Object.keys(reasons).filter((word) => !["consent", "exception"].includes(word));
@@ -24,8 +25,8 @@ async function suppressionList() {
   field("Reason", choice("reason", stops, reason)),
   make("button", {}, "Show"),
   button("Download CSV", ({ target }) => attempt(() => downloadList(filter()), target), "plain"));
-  await attempt(() => showRecipients(filter(), [""], result));
-  return [form, result];
+  await showRecipients(filter(), [""], result);
+  return [sectionOf(known, () => null), form, result];
 }
 
 /** The next page that has recipients, or the last one. */
@@ -39,21 +40,19 @@ async function recipientPage(filter, after, limit) {
 
 /** Shows one page; `cursors` has the start of this page and of each earlier one. */
 async function showRecipients(filter, cursors, result) {
-  const { recipients, next } = await recipientPage(filter, cursors[cursors.length - 1], 100);
-  const go = (text, others) => button(text, ({ target }) => attempt(async () => {
-    await showRecipients(filter, others, result);
-    result.querySelector("h2").focus();
-  }, target), "plain");
-  say();
+  const page = await settled(recipientPage(filter, cursors[cursors.length - 1], 100));
+  const go = (text, others) => button(text,
+    ({ target }) => attempt(() => showRecipients(filter, others, result), target), "plain");
   result.replaceChildren(
     make("h2", { tabindex: "-1" }, `Page ${cursors.length}`),
-    table(["Address", "Mail", "Reason", "Since", "Ends"],
+    sectionOf(page, ({ recipients }) => table(["Address", "Mail", "Reason", "Since", "Ends"],
       recipients.flatMap(({ address, records }) => records.map((one) => [
         address ?? one.domain ?? "Not stored", scope(one), entry(one), time(one.since),
         one.until ? time(one.until) : null,
-      ]))),
+      ])))),
     make("p", {}, cursors.length > 1 ? go("Previous page", cursors.slice(0, -1)) : null, " ",
-      next ? go("Next page", [...cursors, next]) : null));
+      page.next ? go("Next page", [...cursors, page.next]) : null));
+  result.querySelector("h2").focus();
 }
 
 /** A cell that no spreadsheet reads as a formula, by the rules of CSVText.swift. */

@@ -125,16 +125,21 @@ const dayBefore = (ago) => new Date(Date.now() - ago * day).toISOString().slice(
 /** The admin's table of all tenants, which reads the counts whenever it is opened. */
 function allTenantsCounts() {
   const result = make("div");
-  const load = async () => {
-    const { counts } = await get("v1/tenants/counts", { from: dayBefore(29), to: dayBefore(0) });
+  const content = ({ counts }) => {
     const rows = counts.slice(0, 50).map((row) => [
       row.tenant + (row.deleted ? " (deleted)" : ""),
       { ...row, taggedComplaints: row.tagged_complaints, allowedAtGmail: row.allowed_at_gmail }]);
     const cut = counts.length > rows.length
       ? ` These are the first ${rows.length} of ${number(counts.length)} tenants; ` +
         "`quell stats --by tenant` lists all." : "";
-    result.replaceChildren(make("p", {}, "The last 30 days, most complaints first." + cut),
-      totalsTable("Tenant", rows));
+    return [make("p", {}, prose("The last 30 days, most complaints first." + cut)),
+      totalsTable("Tenant", rows)];
+  };
+  const load = async () => {
+    result.replaceChildren();
+    const period = { from: dayBefore(29), to: dayBefore(0) };
+    const found = await settled(get("v1/tenants/counts", period));
+    result.replaceChildren(...nodes([sectionOf(found, content)]));
   };
   return make("details", { ontoggle: (event) => event.target.open && attempt(load) },
     make("summary", {}, "Complaints by tenant"), result);
@@ -146,43 +151,53 @@ async function showCounts({ tenant, days: length, tag, provider }, result) {
   const counts = async (query) =>
     (await get("v1/counts", { tenant, from: days[0], to: days.at(-1), ...filters, ...query }))
       .counts;
-  const [daily, byProvider, byTag] = await Promise.all(["day", "provider", "tag"].map(
-    async (member) => totals(await counts({ by: `${member},reason` }),
-      await counts({ by: `${member},tag`, reason: "complaint" }),
-      provider && provider !== "gmail" ? [] : await counts({ by: member, provider: "gmail" }),
-      member)));
+  const totalsBy = async (member) => totals(await counts({ by: `${member},reason` }),
+    await counts({ by: `${member},tag`, reason: "complaint" }),
+    provider && provider !== "gmail" ? [] : await counts({ by: member, provider: "gmail" }),
+    member);
+  const all = await Promise.all(["day", "provider", "tag"].map((one) => settled(totalsBy(one))));
+  // A later filter has replaced this one, and owns the charts.
+  if (!result.parentNode) return;
+  if (all.every(hasFailed)) return result.replaceChildren(sectionOf(all[0]));
+  const [daily, byProvider, byTag] = all;
   const largest = (all) => [...all].sort(([, a], [, b]) =>
     b.allowed - a.allowed || b.unsubscribe - a.unsubscribe);
   result.replaceChildren(
-    dailyCharts(days, days.map((one) => daily.get(one) ?? emptyTotal())),
+    sectionOf(daily, () => dailyCharts(days, days.map((one) => daily.get(one) ?? emptyTotal()))),
     make("p", {}, "The rate covers tagged mail only: it divides the complaints with a tag by " +
       "the addresses that checks with a tag allowed. The tables count the omitted complaints. " +
       "Providers divide by the mail that reached the inbox, so their figure can be higher. " +
       "Mail to Gmail is left out, because Gmail reports no complaints; see its Postmaster Tools."),
     make("h2", {}, "By mailbox provider"),
-    totalsTable("Provider", largest(byProvider).map(([name, one]) => [providers[name], one])),
+    sectionOf(byProvider, () =>
+      totalsTable("Provider", largest(byProvider).map(([name, one]) => [providers[name], one]))),
     make("h2", {}, byTag.size > 50 ? `The 50 largest of ${byTag.size} campaigns` : "By campaign"),
-    totalsTable("Tag", largest(byTag).slice(0, 50).map(([name, one]) => [name ?? "No tag", one])),
-    make("details", {}, make("summary", {}, "By day"), totalsTable("Day", [...daily].reverse())));
+    sectionOf(byTag, () => totalsTable("Tag",
+      largest(byTag).slice(0, 50).map(([name, one]) => [name ?? "No tag", one]))),
+    hasFailed(daily) ? "" : make("details", {},
+      make("summary", {}, "By day"), totalsTable("Day", [...daily].reverse())));
+  return `The counts of ${tenant} for the last ${length} days, as of ${clock(Date.now())}.`;
 }
 
 async function deliverability() {
   const result = make("div");
   const options = (name, all) =>
     make("select", { name }, all.map(([value, text]) => new Option(text, value)));
-  const update = () => {
-    say();
+  const caption = make("p", { role: "status" });
+  const update = async () => {
+    caption.textContent = "";
     // Numbers of the previous filter must not pass for those of this one.
     const shown = make("div");
     result.replaceChildren(shown);
-    return attempt(() => showCounts(/** @type {any} */ (
-      Object.fromEntries(new FormData(form))), shown));
+    const text = await showCounts(/** @type {any} */ (
+      Object.fromEntries(new FormData(form))), shown);
+    if (text) caption.textContent = text;
   };
   const form = make("form", {
-    onchange: update,
+    onchange: () => attempt(update),
     onsubmit: (event) => {
       event.preventDefault();
-      update();
+      attempt(update);
     },
   }, field("Tenant", select("tenant", await tenants())),
   field("Period", options("days", [90, 30, 7].map((count) => [count, `Last ${count} days`]))),
@@ -190,7 +205,7 @@ async function deliverability() {
   field("Campaign tag", input("tag", { required: false, placeholder: "All" })));
   await update();
   return [make("p", {}, "New suppressions in the whole cluster, by day in UTC."),
-    ...isAdmin() ? [allTenantsCounts()] : [], form, result];
+    ...isAdmin() ? [allTenantsCounts()] : [], form, caption, result];
 }
 
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {

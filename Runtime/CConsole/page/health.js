@@ -1,52 +1,108 @@
-// The Health page: the cluster's problems, zones and nodes.
+// The Health page: the cluster's problems, canaries and shadows, zones and nodes.
 
 async function health() {
-  const [status, { members }] = await Promise.all([get("v1/status"), get("v1/members")]);
-  place("node").textContent = status.name;
-  const urgent = ["cache_lost", "function_failing", "grant_inactive"];
-  const found = status.findings.filter((one) => one.kind !== "advice")
-    .concat(status.notes.filter((one) => urgent.includes(one.cause)))
-    .map((one) => `${one.problem}: ${one.next}`);
-  // A tenant's findings leave out functions, because they may be another tenant's.
-  for (const { name, error } of isAdmin() ? [] : status.functions) {
-    if (error) found.push(`Function ${name}: ${error}.`);
-  }
-  const behind = Object.fromEntries(status.peers.map((peer) => [peer.name, peer.behind]));
-  const zones = [...new Set(members.map((one) => one.zone))]
-    .map((zone) => [zone || "-", members.filter((one) => one.zone === zone)]);
-  const alive = (one) => one.state === "alive" ? good("alive") : bad(one.state);
+  const [status, members, caches, listing] = await Promise.all([
+    get("v1/status"), get("v1/members"),
+    ...isAdmin() ? [get("v1/members/caches"), functionListing()] : [],
+  ].map(settled));
+  if (hasFailed(status) && hasFailed(members)) throw status;
+  if (!hasFailed(status)) place("node").textContent = status.name;
+  const trials = listing?.activations?.filter((one) => one.trial) ?? [];
+  const isComplete = [members, caches, listing]
+    .every((one) => !hasFailed(one) || isFromCacheNode(one));
+  const isHealthy = isComplete && !trials.some(trialHarm) && !caches?.unreported?.length &&
+    (members.members ?? []).every((one) => one.state === "alive" || hasLeft(one));
+  const titled = (title, ...content) =>
+    make("section", { "aria-label": title }, make("h2", { tabindex: "-1" }, title), content);
   return [
-    found.length === 0 ? make("p", {}, good("The cluster is healthy."))
-      : make("ul", {}, found.map((text) => make("li", { class: "bad" }, text))),
-    make("p", {}, `Voter failures that the cluster tolerates: ${status.tolerated_failures ?? "-"}`),
-    make("h2", {}, "This node"),
-    table(["Lease", "Suppression records", "Writes awaiting a majority", "Last backup"], [[
-      status.lease.staleness_ms === null ? bad("none") : `${status.lease.staleness_ms} ms old`,
-      status.marks.count?.toLocaleString("en") ?? "Shown to admins", status.owed,
-      status.backup ? time(status.backup) : bad("never"),
-    ]]),
-    make("h2", {}, "Zones"),
-    table(["Zone", "Alive", "Nodes"], zones.map(([zone, all]) =>
-      [zone, all.filter((one) => one.state === "alive").length, all.length])),
-    make("h2", {}, "Nodes"),
-    table(["Node", "Zone", "Role", "State", "Round trip", "Writes behind"], members.map((one) => [
-      one.name, one.zone, one.role, alive(one),
-      one.rtt_ms === null ? "-" : `${one.rtt_ms} ms`, behind[one.name] ?? "-",
-    ])),
-    ...isAdmin() ? await cacheNodes() : [],
+    make("div", { "data-key": "problems" }, sectionOf(status, () => problems(status, isHealthy))),
+    trials.length === 0 && !hasFailed(listing) ? null : titled("Canaries and shadows",
+      sectionOf(listing, () => bullets(trials.map((one) => trialSummary(one, listing)))),
+      isFromCacheNode(members)
+        ? make("p", {}, grey("A cache node knows only the results of its own calls.")) : null),
+    hasFailed(status) ? null : titled("This node", ownNode(status)),
+    titled("Nodes", sectionOf(members, () => membersTable(members.members, status, caches))),
+    !caches || isFromCacheNode(caches) || caches.caches?.length === 0 ? null
+      : titled("Cache nodes", sectionOf(caches, cachesTable)),
+    hasFailed(members) ? null : titled("Zones", zonesTable(members.members)),
   ];
 }
 
+const hasLeft = (member) => ["left", "evicted"].includes(member.state);
+const functionsLink = () => make("a", { href: "#functions" }, "Open Functions");
+
+/** The node's findings; `isHealthy` is whether the rest of the page has nothing against it. */
+function problems(status, isHealthy) {
+  const urgent = ["cache_lost", "function_failing", "grant_inactive"];
+  const found = status.findings.filter((one) => one.kind !== "advice")
+    .concat(status.notes.filter((one) => urgent.includes(one.cause)))
+    .map((one) => [
+      (one.kind === "unseen" ? absent : bad)(prose(one.problem)), ": ", prose(one.next),
+      one.cause === "function_failing" ? [". ", functionsLink()] : null,
+    ]);
+  // A tenant's findings leave out functions, because they may be another tenant's.
+  for (const { name, error } of isAdmin() ? [] : status.functions) {
+    if (error) found.push(bad(`Function ${name}: ${error}.`));
+  }
+  const verdict = !isHealthy || !status.lease.valid ? warning("Something below needs attention.")
+    : status.holds === "cache" ? "This cache node knows of no problem."
+      : good("The cluster is healthy.");
+  return [
+    found.length > 0 ? bullets(found) : make("p", {}, verdict),
+    make("p", {}, `Voter failures that the cluster tolerates: ${status.tolerated_failures ?? "-"}`),
+  ];
+}
+
+function ownNode({ lease, holds, role, region, marks, owed, backup }) {
+  const age = `${number(lease.staleness_ms ?? 0)} ms old`;
+  const leaseState = lease.valid ? age
+    : bad(lease.staleness_ms === null ? "none" : `expired, ${age}`);
+  if (holds === "cache") return table(["Lease", "Role", "Region"], [[leaseState, role, region]]);
+  return table(["Lease", "Suppression records", "Writes awaiting a majority", "Last backup"], [[
+    leaseState, marks.count === null ? "Shown to admins" : number(marks.count), owed,
+    backup ? time(backup) : bad("never"),
+  ]]);
+}
+
+function membersTable(members, { peers = [], findings = [] }, caches) {
+  return table(["Node", "Region", "Zone", "Role", "State", "Round trip", "Writes behind"],
+    members.map((one) => {
+      const own = findings.filter(({ node }) => node === one.name);
+      const isSilent = caches?.unreported?.includes(one.name) ||
+        own.some(({ kind }) => kind === "unseen");
+      const isHeard = one.state === "alive" && !isSilent;
+      return [
+        one.name, one.region, one.zone, one.role,
+        !isHeard ? absent(one.state === "alive" ? "not reporting" : one.state)
+          : own.some(({ kind }) => kind === "bad") ? bad("alive, with a problem") : good("alive"),
+        isHeard && one.rtt_ms !== null ? `${one.rtt_ms.toFixed(1)} ms` : null,
+        peers.find(({ name }) => name === one.name)?.behind,
+      ];
+    }));
+}
+
+function zonesTable(members) {
+  const present = members.filter((one) => !hasLeft(one));
+  return table(["Zone", "Alive", "Nodes"], distinct(present.map((one) => one.zone)).map((zone) => {
+    const all = present.filter((one) => one.zone === zone);
+    const alive = all.filter((one) => one.state === "alive").length;
+    return [zone || "-", alive < all.length ? bad(alive) : alive, all.length];
+  }));
+}
+
 /** The cache nodes by region, including those that were recently lost. */
-async function cacheNodes() {
-  const heading = make("h2", {}, "Cache nodes");
-  const { caches, message } = await get("v1/members/caches").catch((error) => error);
-  if (!caches) return [heading, make("p", {}, message)];
-  const names = (all) => all.length > 0 ? bad(all.join(", ")) : "none";
-  return caches.length === 0 ? [] : [heading,
-    table(["Region", "Node", "State", "Failing functions", "Lagging functions", "Lost at"],
+function cachesTable({ caches, unreported }) {
+  const state = ({ state: word, failing }) => (word === "lost" ? absent("lost")
+    : word !== "ready" ? bad("not ready") : failing.length > 0 ? "ready" : good("ready"));
+  const names = (one, all) =>
+    (one.state === "lost" ? "unknown" : all.length > 0 ? bad(all.join(", ")) : "none");
+  return [
+    table(["Node", "Region", "State", "Failing functions", "Lagging functions", "Lost at"],
       caches.map((one) => [
-        one.region, one.name, (one.state === "ready" ? good : bad)(one.state.replace("_", " ")),
-        names(one.failing), names(one.lagging), time(one.lost),
-      ]))];
+        one.name, one.region, state(one), names(one, one.failing), names(one, one.lagging),
+        time(one.lost),
+      ])),
+    unreported.length === 0 ? null
+      : make("p", {}, grey(`The list may be incomplete: no report from ${unreported.join(", ")}.`)),
+  ];
 }

@@ -7,13 +7,14 @@ async function lists() {
   const names = await tenants();
   if (names.length <= listedTenantsCount) return Promise.all(names.map(listsOf));
   const result = make("div");
+  const count = make("p", { role: "status" });
   const search = async (text) => {
     // A name sorts before all others that begin with it, so every tenant can be reached.
     const found = names.filter((name) => name.startsWith(text));
     const shown = found.slice(0, listedTenantsCount);
     const sections = await Promise.all(shown.map(listsOf));
-    result.replaceChildren(make("p", { role: "status" },
-      `Showing ${shown.length} of ${number(found.length)} tenants.`), ...sections);
+    count.textContent = `Showing ${shown.length} of ${number(found.length)} tenants.`;
+    result.replaceChildren(...sections);
   };
   await search("");
   const form = make("form", {
@@ -25,13 +26,12 @@ async function lists() {
     },
   }, field("Tenant name begins with", input("tenant", { required: false })),
   make("button", {}, "Search"));
-  return [form, result];
+  return [form, count, result];
 }
 
 /** One tenant's section of the page. */
 async function listsOf(tenant) {
-  const [{ streams }, { topics }] =
-    await Promise.all([get("v1/streams", { tenant }), get("v1/topics", { tenant })]);
+  const found = await settled(streamsAndTopics(tenant));
   const add = (path, text, members) => make("form", {
     onsubmit: (event) => {
       event.preventDefault();
@@ -39,21 +39,32 @@ async function listsOf(tenant) {
       const body = { tenant, ...Object.fromEntries(new FormData(event.target)) };
       attempt(async () => {
         await ask("POST", path, {}, body);
-        section.replaceWith(await listsOf(tenant));
+        const renewed = await listsOf(tenant);
+        section.replaceWith(renewed);
+        renewed.querySelector("h2").focus({ preventScroll: true });
         say(`Added: ${body.name}.`);
       }, event.target.querySelector("button"));
     },
   }, ...members, field(text, input("name")), make("button", {}, "Add"));
-  const open = streams.filter((one) => !one.deleted);
-  const names = (stream) => topics.filter((one) => !one.deleted && one.stream === stream)
-    .map((one) => one.name);
-  const section = make("section", { "aria-label": tenant },
-    make("h2", {}, tenant),
-    table(["Stream", "Class", "Topics"], open.map((stream) =>
-      [stream.name, stream.class, names(stream.name).join(", ") || "-"])),
-    isAdmin() && open.length > 0 ? add("v1/topics", "New topic",
-      [field("In stream", select("stream", open.map((one) => one.name)))]) : null,
+  const content = ({ streams, topics }) => [
+    table(["Stream", "Class", "Topics"], streams.map((stream) => [
+      stream.name, stream.class,
+      topics.filter((one) => one.stream === stream.name).map((one) => one.name).join(", ") || "-",
+    ])),
+    isAdmin() && streams.length > 0 ? add("v1/topics", "New topic",
+      [field("In stream", select("stream", streams.map((one) => one.name)))]) : null,
     isAdmin() ? add("v1/streams", "New stream",
-      [field("Class", select("class", ["marketing", "transactional"]))]) : null);
+      [field("Class", select("class", ["marketing", "transactional"]))]) : null,
+  ];
+  const section = make("section", { "aria-label": tenant },
+    make("h2", { tabindex: "-1" }, tenant), sectionOf(found, content));
   return section;
+}
+
+/** A tenant's streams and topics, without the deleted ones. */
+async function streamsAndTopics(tenant) {
+  const [{ streams }, { topics }] =
+    await Promise.all([get("v1/streams", { tenant }), get("v1/topics", { tenant })]);
+  const kept = (all) => all.filter((one) => !one.deleted);
+  return { streams: kept(streams), topics: kept(topics) };
 }

@@ -5,7 +5,6 @@ async function person() {
   const form = make("form", {
     onsubmit: (event) => {
       event.preventDefault();
-      say();
       // If this lookup fails, the last recipient must not stay on the page with its buttons.
       result.replaceChildren();
       const { tenant, address } = Object.fromEntries(new FormData(form));
@@ -24,8 +23,8 @@ async function person() {
 async function resumable(tenant, address, streams, marks) {
   const own = ["unsubscribe", "import", "pause"];
   const wide = marks.filter((mark) => mark.suppressed && mark.topic === "*");
-  const stopped = streams.filter(({ name, deleted }) =>
-    !deleted && wide.some((mark) => [name, "*"].includes(mark.stream)));
+  const stopped = streams.filter(({ name }) =>
+    wide.some((mark) => [name, "*"].includes(mark.stream)));
   const states = await Promise.all(stopped.map(({ name }) =>
     // A node that is out of date, or a cluster that is not finalized, offers no exceptions.
     get("v1/preferences", { tenant, address, stream: name }).catch(() => ({ topics: [] }))));
@@ -50,52 +49,76 @@ async function hasActiveRules() {
     (one.name === "check" || one.named_rule) && one.source === "deployed");
 }
 
-async function about(tenant, address, result) {
-  const [{ streams }, { topics }, records, past, isCapped] = await Promise.all([
-    get("v1/streams", { tenant }), get("v1/topics", { tenant }),
-    get("v1/suppressions", { tenant, address }), get("v1/history", { tenant, address }),
-    hasActiveRules(),
+/** The decision about each of these lists, as a table, and the lists that are wholly stopped. */
+async function decisions(tenant, address, lists) {
+  const [isCapped, ...verdicts] = await Promise.all([
+    hasActiveRules().catch(() => false),
+    ...lists.map(async (list) => (await get("v1/check", { tenant, ...list, address })).results[0]),
   ]);
-  const { marks, domain_marks: rules = [] } = records;
-  const singles = mayChange() ? await resumable(tenant, address, streams, marks) : [];
-  const lists = streams.filter((one) => !one.deleted).flatMap((stream) => [
-    { stream: stream.name, topic: "*" },
-    ...topics.filter((one) => !one.deleted && one.stream === stream.name)
-      .map((one) => ({ stream: stream.name, topic: one.name })),
-  ]);
-  const verdicts = await Promise.all(lists.map(async (list) =>
-    (await get("v1/check", { tenant, ...list, address })).results[0]));
   const denied = lists.filter((_, at) => verdicts[at].decision === "deny");
   // A check denies a whole stream as soon as one of its topics is stopped.
   const isPartly = (list) => list.topic === "*" && denied.includes(list) &&
     lists.some((one) => one.stream === list.stream && !denied.includes(one));
-  const action = ({ target }) =>
-    change(tenant, address, { lists, marks, singles }, result, target);
-  result.replaceChildren(
-    make("h2", { tabindex: "-1" }, "Mail for ", address),
-    mayChange() ? make("p", {}, button("Stop or resubscribe", action)) : "",
-    table(["Mail", "Decision", "Reason", "Since"], lists.map((list, at) => [
+  return {
+    denied: denied.filter((one) => !isPartly(one)),
+    content: table(["Mail", "Decision", "Reason", "Since"], lists.map((list, at) => [
       scope(list), isPartly(list) ? "Partly stopped" : decision(verdicts[at], isCapped),
       reason(verdicts[at].reason), time(verdicts[at].since),
     ])),
-    make("h2", {}, "Suppression records"),
-    marks.length + rules.length === 0 ? make("p", {}, "This address has no suppression records.")
-      : table(["Mail", "Reason", "State", "Since", "Ends"], [...marks, ...rules].map((mark) => [
-        scope(mark), entry(mark), recordState(mark),
-        time(mark.since), mark.until ? time(mark.until) : mark.suppressed ? "Never" : null,
-      ])),
-    make("h2", {}, "History"),
-    table(["Time", "Event", "Mail", "Reason", "Source or evidence", "By"],
-      past.history.map((one) => [
-        time(one.at), eventName(one), scope(one), entry(one), eventDetails(one),
-        one.admin ? `Admin ${one.admin}` : one.key ? `Key ${one.key}` : null,
-      ])),
-    past.whole_since
-      ? make("p", {}, "This node has seen every change since ", time(past.whole_since), ".")
-      : make("p", {}, "The history may be incomplete, for example after an erasure."),
-  );
+  };
+}
+
+function recordsTable({ marks, domain_marks: rules = [] }) {
+  if (marks.length + rules.length === 0) {
+    return make("p", {}, "This address has no suppression records.");
+  }
+  return table(["Mail", "Reason", "State", "Since", "Ends"], [...marks, ...rules].map((mark) => [
+    scope(mark), entry(mark), recordState(mark),
+    time(mark.since), mark.until ? time(mark.until) : mark.suppressed ? "Never" : null,
+  ]));
+}
+
+const historyTable = (past) => [
+  table(["Time", "Event", "Mail", "Reason", "Source or evidence", "By"],
+    past.history.map((one) => [
+      time(one.at), eventName(one), scope(one), entry(one), eventDetails(one),
+      one.admin ? `Admin ${one.admin}` : one.key ? `Key ${one.key}` : null,
+    ])),
+  past.whole_since
+    ? make("p", {}, "This node has seen every change since ", time(past.whole_since), ".")
+    : make("p", {}, "The history may be incomplete, for example after an erasure."),
+];
+
+/** Shows a recipient; resolves to the stopped lists, or to undefined if those are not known. */
+async function about(tenant, address, result) {
+  const [known, records, past] = await Promise.all([streamsAndTopics(tenant),
+    get("v1/suppressions", { tenant, address }), get("v1/history", { tenant, address }),
+  ].map(settled));
+  const { streams = [], topics = [] } = known;
+  const { marks = [] } = records;
+  const singles = mayChange() ? await resumable(tenant, address, streams, marks) : [];
+  const lists = streams.flatMap((stream) => [
+    { stream: stream.name, topic: "*" },
+    ...topics.filter((one) => one.stream === stream.name)
+      .map((one) => ({ stream: stream.name, topic: one.name })),
+  ]);
+  const decided = hasFailed(known) ? known : await settled(decisions(tenant, address, lists));
+  const action = ({ target }) =>
+    change(tenant, address, { lists, marks, singles }, result, target);
+  // Both fail for an invalid address, or on a node that has no records.
+  const isUnknown = hasFailed(records) && hasFailed(past);
+  result.replaceChildren(...nodes([
+    make("h2", { tabindex: "-1" }, "Mail for ", address),
+    isUnknown ? make("p", { role: "alert" }, bad(prose(records.message))) : [
+      make("p", {}, `As of ${clock(Date.now())}.`),
+      mayChange() ? make("p", {}, button("Stop or resubscribe", action)) : null,
+      sectionOf(decided, ({ content }) => content),
+      make("h2", {}, "Suppression records"), sectionOf(records, recordsTable),
+      make("h2", {}, "History"), sectionOf(past, historyTable),
+    ],
+  ]));
   result.querySelector("h2").focus();
-  return denied.filter((one) => !isPartly(one));
+  return decided.denied;
 }
 
 /** One dialog to stop mail and to remove suppressions; resolves to the choices, or to null. */
@@ -141,7 +164,7 @@ async function change(tenant, address, { lists, marks, singles }, result, source
   if (!chosen) return;
   await attempt(async () => {
     const done = [];
-    let denied;
+    const refused = [];
     try {
       // Stops come first, so a failure in between allows no mail that was to be stopped.
       for (const list of chosen.stops) {
@@ -152,7 +175,7 @@ async function change(tenant, address, { lists, marks, singles }, result, source
         const isStopped = chosen.stops.some((list) =>
           ["*", one.stream].includes(list.stream) && ["*", one.topic].includes(list.topic));
         if (isStopped) {
-          done.push(`Not resubscribed: ${scope(one)}, because you also chose to stop it.`);
+          refused.push(`Not resubscribed: ${scope(one)}, because you also chose to stop it.`);
           continue;
         }
         const { topics } = await ask("PUT", "v1/preferences", { tenant }, {
@@ -160,26 +183,32 @@ async function change(tenant, address, { lists, marks, singles }, result, source
           evidence: chosen.evidence,
         }).catch((error) => {
           if (error.code !== "stale_version") throw error;
-          throw new Refused([...done, `Not resubscribed: ${scope(one)}.`,
-            "The recipient has opted out since you looked them up."].join(" "));
+          throw new Refused(`Not resubscribed: ${scope(one)}. ` +
+            "The recipient has opted out since you looked them up.");
         });
         const isAllowed = topics.some((topic) => topic.name === one.topic && topic.allowed);
         if (isAllowed) done.push(`Resubscribed: ${scope(one)}.`);
+        else refused.push(`Not resubscribed: ${scope(one)}.`);
       }
       for (const mark of chosen.removals) {
         const { left } = await ask("POST", "v1/consents", { tenant }, {
           address, stream: mark.stream, topic: mark.topic, reason: mark.reason,
           observed: mark.ids, evidence: chosen.evidence,
         });
-        done.push(left.length > 0 ? `A newer opt-out of ${scope(mark)} remains in effect.`
-          : `Removed: ${scope(mark)}, ${reason(mark.reason)}.`);
+        if (left.length > 0) refused.push(`A newer opt-out of ${scope(mark)} remains in effect.`);
+        else done.push(`Removed: ${scope(mark)}, ${reason(mark.reason)}.`);
       }
-    } finally {
-      denied = await about(tenant, address, result);
+    } catch (error) {
+      if (error instanceof LoggedOut) throw error;
+      refused.push(error.message);
+      const count = chosen.stops.length + chosen.singles.length + chosen.removals.length;
+      if (done.length + refused.length < count) refused.push("The other changes were not tried.");
     }
+    const denied = await about(tenant, address, result) ?? [];
     if (chosen.removals.length + chosen.singles.length > 0 && denied.length > 0) {
       done.push(`Still stopped: ${denied.map(scope).join(", ")}.`);
     }
-    say(done.join(" ") || "Nothing was changed.");
+    if (done.length + refused.length === 0) done.push("Nothing was changed.");
+    say(done.join(" "), refused.join(" "));
   }, source);
 }

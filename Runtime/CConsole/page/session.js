@@ -18,7 +18,8 @@ async function tenants() {
 
 function logIn(why = "") {
   viewer = null;
-  clearTimeout(refresh);
+  visit = null;
+  document.querySelector("dialog")?.close();
   place("node").textContent = "";
   for (const id of ["pages", "who", "leave"]) place(id).hidden = true;
   show("Log in", make("form", {
@@ -32,7 +33,8 @@ function logIn(why = "") {
         method: "POST", headers: { Authorization: `Bearer ${key}` },
       }).catch(() => null);
       if (!answer || !answer.ok) {
-        const text = answer ? (await answer.json().catch(() => ({}))).detail : "Invalid key.";
+        const text = answer === false ? "Invalid key."
+          : (await answer?.json().catch(() => null))?.detail;
         input.focus();
         return complain(text ?? "This node does not respond.");
       }
@@ -56,8 +58,8 @@ async function begin() {
     return complain(error.message);
   }
   for (const id of ["pages", "who", "leave"]) place(id).hidden = false;
-  place("who").textContent = isAdmin() ? `Logged in as admin ${viewer.name}`
-    : `Logged in as ${viewer.name} (${mayChange() ? "support" : "read-only"}, ${viewer.tenant})`;
+  place("who").replaceChildren(...isolated(isAdmin() ? `Logged in as admin ${viewer.name}`
+    : `Logged in as ${viewer.name} (${mayChange() ? "support" : "read-only"}, ${viewer.tenant})`));
   place("pages").replaceChildren(...pageNames().map((name) =>
     make("a", { href: "#" + name }, pages[name].title)));
   turn();

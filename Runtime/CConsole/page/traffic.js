@@ -20,9 +20,10 @@ function plot(title, counts, kind = "") {
 
 /** One objective: how much of what it may get wrong is left. */
 function objective(title, percent, wrong, all) {
-  const left = all === 0 ? 1 : 1 - wrong / (all * (100 - percent) / 100);
+  const left = 1 - wrong / (all * (100 - percent) / 100);
   return [title, `${percent} %`, `${number(wrong)} of ${number(all)}`,
-    left > 0 ? good(`${Math.floor(left * 100)} %`) : bad("exhausted")];
+    all === 0 ? grey("nothing measured yet")
+      : left > 0 ? good(`${Math.floor(left * 100)} %`) : bad("exhausted")];
 }
 
 async function traffic() {

@@ -12,12 +12,10 @@ import pytest
 
 from api import Api, one_click, problem
 from cluster import Cluster, address, call, eventually, quell
+from console import ENTER, enter, go
 from fn import deploy, edit, greet
 from planted import delete, linked
 from tenancy import Admin
-
-ENTER = "\ue007"
-"""The Enter key in the WebDriver protocol."""
 
 DOWN = "\ue015"
 """The down arrow."""
@@ -65,22 +63,6 @@ def ask(node, headers, path="/v1/status", method="GET", body=None, **query):
     text = urllib.parse.urlencode(query, quote_via=urllib.parse.quote)
     return call(node.admin, method, f"{path}?{text}" if text else path,
                 None if body is None else json.dumps(body), headers)
-
-
-def enter(browser, node, key):
-    """Opens the console of a node and logs in."""
-    browser.driver.get(f"http://{node.admin}/")
-    browser.driver.execute_script("localStorage.clear()")
-    browser.driver.get(f"http://{node.admin}/")
-    browser.write("Admin key, or an API key of scope view or support", key + ENTER)
-    browser.named("button", "Log out")
-
-
-def go(browser, page):
-    """Follows a link of the head, without a mouse, and waits for the page."""
-    browser.named("nav a", page).send_keys(ENTER)
-    eventually(lambda: browser.driver.title == f"{page} - Quell", page)
-    eventually(lambda: "One moment." not in browser.text(), f"{page} is filled")
 
 
 def test_files_need_nothing_from_outside(node):
