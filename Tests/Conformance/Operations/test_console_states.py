@@ -290,12 +290,12 @@ def test_a_change_that_partly_fails_reports_both_parts(browser, site):
 
 def test_text_cannot_reverse_its_neighbours(browser, site):
     deploy(site, hook(site.dir, "2"), "--message", REVERSED)
-    browser.resize(1280)  # The message must fit on one line.
     enter(browser, site.node, site.admin_key)
     go(browser, "Functions")
     browser.reads("a\\u{2069}\\u{202E}b")
     # Without isolation, the number would be drawn to the left of the Hebrew word.
     word, digits = run(browser, """const word = document.querySelector("td bdi");
+        word.parentNode.style.whiteSpace = "nowrap";
         const after = document.createRange();
         after.selectNode(word.nextSibling);
         return [word, after].map(one => one.getBoundingClientRect().left)""")
