@@ -223,6 +223,7 @@ package enum ScriptTemplates {
             const { choices, canPause } = link.state;
             return new Response(html`<!doctype html>
               <title>Preferences</title>
+              <style></style><!--delay-after-link-->
               ${request.method === "POST" && clickDelay}
               ${link.outcome === "undone" && html`<p>Your choice was undone.</p>`}
               ${link.outcome === "undo-refused" && html`<p>It is too late to undo.</p>`}

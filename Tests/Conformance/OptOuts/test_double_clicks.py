@@ -147,9 +147,9 @@ def _browser(tmp_path_factory):
 
 
 def install(cluster: Cluster, name: str, folder: Path) -> None:
-    if name == "template":
-        fn("new", "unsubscribe", "--language", "ts", cwd=folder)
-        deploy(cluster, folder / "unsubscribe")
+    if name in ("unsubscribe", "preferences"):
+        fn("new", name, "--language", "ts", cwd=folder)
+        deploy(cluster, folder / name)
     elif name == "swift-survey":
         deploy(cluster, prebuilt(manual_example("survey", folder)))
     elif name != "built-in":
@@ -166,7 +166,8 @@ def install(cluster: Cluster, name: str, folder: Path) -> None:
 @pytest.mark.parametrize("name, links, controls", [
     ("built-in", [message_link, manage_path, paused_manage_link], 50),
     ("branded-preferences", [preferences_link], 6), ("survey", [message_link], 4),
-    ("swift-survey", [message_link], 1), ("template", [message_link], 1),
+    ("swift-survey", [message_link], 1), ("unsubscribe", [message_link], 1),
+    ("preferences", [message_link], 4),
     ("old-links", [old_link], 1), ("jwt-links", [jwt_link], 1)])
 def test_every_control_of_every_page(browser, fresh, tmp_path, name, links, controls):
     cluster = fresh()
