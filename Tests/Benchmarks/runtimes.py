@@ -14,9 +14,9 @@ from pathlib import Path
 
 import cluster
 import rounds
-from deployed import deploy, fn, told
+from deployed import deploy, told
 from drivers import write_requests, wrk
-from processes import Failed, Server, processor_seconds, tool
+from processes import TREE, Failed, Server, processor_seconds, tool
 from scripted import DENIED, path
 from session import Row, Session, middle, paired
 from tolerances import CPU_BOUND
@@ -154,7 +154,7 @@ def own_row(title: str, taken: list[float], **goal: object) -> Row:
 
 def rule_row(session: Session, node: cluster.Node) -> Row:
     """A single check of an address that the example `role-accounts` allows."""
-    fn(session, "new", "roles", "--like", "role-accounts")
+    shutil.copytree(TREE / "Functions" / "examples" / "role-accounts", session.dir / "roles")
     deploy(session, node, session.dir / "roles")
     key, allowed = f"Bearer {node.cluster.api_key}", path(b"ada@mail.example.com")
     decisions = [cluster.call(node.http, "GET", target, headers={"Authorization": key})
