@@ -87,6 +87,8 @@ def test_a_stalled_log_stops_no_click_and_no_exit(fresh, closing):
     eventually(lambda: "a key was refused" in first.log.read_text(), "the buffered line")
     eventually(lambda: not is_failing(first, "log"), "the end of the stall")
     assert first.metric("quell_log_dropped_total") == 0
+    assert first.stop() == 0
+    eventually(lambda: "[Node] stopped" in first.log.read_text().splitlines()[-1], "its last line")
 
 
 def test_lost_lines_are_counted_and_reported(fresh, tmp_path):

@@ -160,5 +160,5 @@ def test_log_level_changes(running):
     assert not running.logged("a key was refused")
     running.reload(log_level=None, access_log=None)
     refuse()
-    assert len(running.logged("a key was refused")) == 1
+    assert len(running.until(lambda: running.logged("a key was refused"), "the line")) == 1
     assert running.metric('quell_auth_refused_total{listener="resp",cause="invalid"}') == 2

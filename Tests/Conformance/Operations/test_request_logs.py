@@ -87,7 +87,7 @@ def test_refused_keys_are_counted_and_logged_sparingly(logging):
     name = 'quell_auth_refused_total{{listener="{}",cause="invalid"}}'
     answer = logging.call("/v1/status", ADMIN, key="guess-0", x_request_id="attempt")
     assert answer.status == 401 and logging.metric(name.format("admin")) == 1
-    line = logging.logged("a key was refused")[-1]
+    line = logging.until(lambda: logging.logged("a key was refused"), "the line")[-1]
     assert (line["client"], line["request.id"]) == ("127.0.0.1", "attempt")
     request = f"GET {CHECK}a@example.org HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer guess-1\r\n"
     raw(f"127.0.0.1:{logging.base}",
