@@ -1,6 +1,6 @@
 """Random faults and operator commands on a real deployment, while clients use every node.
 
-    deployment.py   the nodes, with TLS, two tenants, rules, and a clock and a disk that can break
+    deployment.py   the nodes, with TLS, two tenants, rules, and all that can break
     faults.py       each fault, and how it ends
     clients.py      the senders, recipients and feed readers
     operators.py    the commands that run during faults, and those that the output names after them

@@ -1,21 +1,26 @@
 """The senders, recipients and feed readers. Each tells the judge what it was promised."""
 
 import collections
+import contextlib
 import functools
 import http.client
 import json
 import random
+import threading
 import time
 
 from api import FORM, ONE_CLICK
-from cluster import Answer, Dialed, address, eventually, exchange, split
+from cluster import Answer, Dialed, address, eventually, exchange, outlast, split
 from edge.functions import forbidden
+from edge.traffic import repeating
 
 from .judge import OTHER
 
 PATIENCE_SECONDS = 8
 """A node responds within 4 seconds, also if it must refuse."""
 LINKS_PER_ROUND = 600
+OVERLOAD_PATIENCE = [1] * 4 + [10] * 146
+"""The seconds after which each caller of an overloaded function at one node gives up."""
 NO_RESPONSE = Answer(0, [], b"no response")
 IDLE = collections.defaultdict(collections.deque)
 """The open connections to each process. A TLS handshake costs more than ten requests."""
@@ -45,6 +50,28 @@ def close_connections():
     while IDLE:
         for connection in IDLE.popitem()[1]:
             connection.close()
+
+
+@contextlib.contextmanager
+def overloading(nodes, path):
+    """Within the block, many callers at each node repeat a request, whatever its response."""
+    # Threads start slowly once the first ones have loaded the machine.
+    have_started = threading.Event()
+
+    def repeat(connection):
+        have_started.wait(PATIENCE_SECONDS)
+        try:
+            exchange(connection, "GET", path)
+        except (OSError, http.client.HTTPException):
+            connection.close()
+            outlast(1)
+
+    with contextlib.ExitStack() as stack:
+        callers = [stack.enter_context(contextlib.closing(Dialed(*split(node.http), timeout=wait)))
+                   for node in nodes for wait in OVERLOAD_PATIENCE]
+        with repeating([functools.partial(repeat, caller) for caller in callers], 0.1):
+            have_started.set()
+            yield
 
 
 def decisions(node, mail, people):

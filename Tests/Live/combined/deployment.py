@@ -1,4 +1,4 @@
-"""The nodes, with TLS, two tenants, rules, and a clock and a disk that can break."""
+"""The nodes, with TLS, two tenants and rules; their clocks, disks, logs and DNS can break."""
 
 import json
 import shutil
@@ -13,6 +13,7 @@ from edge.home import Home
 from edge.sites import Sites
 from faults import SEGMENTS, Fault, built
 from fn import manual_example
+from outside import Collector, NameServer
 from scripts import FIXTURES
 
 BOUND = 10
@@ -22,7 +23,7 @@ DATA_FILES = SEGMENTS + ":.mdb:.tmp:.part"
 
 
 class SmallFunctions(Functions):
-    """The rule and the manual's `hello` in C, which need no JavaScript engine on any node."""
+    """The rule, `busy` and the manual's `hello` in C, which need no JavaScript engine."""
 
     def projects(self):
         hello, rule = manual_example("hello", self.folder), self.folder / "check"
@@ -31,12 +32,19 @@ class SmallFunctions(Functions):
         (rule / "function.yaml").write_text(
             "name: check\nversion: 1.0.0\nkind: check\nbuild: {wasm: check.wasm}\n"
             f"smoke: [{{request: smoke.http}}]\n{RULE_MANIFEST}\n")
-        for folder, source in (rule, Path(__file__).with_name("rule.c")), (hello, "hello.c"):
+        busy, beside = self.folder / "busy", Path(__file__).with_name
+        busy.mkdir()
+        (busy / "smoke.http").write_text("GET /f/busy/\n")
+        (busy / "function.yaml").write_text(
+            "name: busy\nversion: 1.0.0\nkind: http\nbuild: {wasm: busy.wasm}\n"
+            "smoke: [{request: smoke.http}]\nlimits: {deadline_ms: 50}\n")
+        sources = {rule: beside("rule.c"), busy: beside("busy.c"), hello: "hello.c"}
+        for folder, source in sources.items():
             subprocess.run(
                 ["clang", "--target=wasm32", "-Os", "-nostdlib", source, "-o",
                  f"{folder.name}.wasm", "-Wl,--no-entry,--strip-all,-z,stack-size=8192,"
                  "--initial-memory=65536,--max-memory=65536"], cwd=folder, check=True)
-        return rule, hello
+        return list(sources)
 
 
 class Deployment(Sites):
@@ -47,13 +55,14 @@ class Deployment(Sites):
         self.folder, self.max_offline = folder, max_offline
         self.authority, self.backups = Authority(folder, days=(-365, 365)), folder / "backups"
         self.clocks, self.disks, self.stopped = {}, {}, set()
+        self.names, self.collectors = NameServer(folder, network), []
 
     @property
     def voters(self):
         return self.nodes[:3]
 
     def move(self, index, node):
-        """Also gives the node its certificate, region, witness file, clock and disk."""
+        """Also gives the node its certificate, region, witness file, clock, disk, name and log."""
         super().move(index, node)
         host, own = self.network.host(index), self.folder / node.name
         own.mkdir()
@@ -69,12 +78,15 @@ class Deployment(Sites):
         shims = {"LD_PRELOAD": f"{clock.env['LD_PRELOAD']} {disk.env['LD_PRELOAD']}"}
         variables = [f"{name}={value}" for name, value in (clock.env | disk.env | shims).items()]
         node.command = ["env", *variables, *node.command, "--config", str(own / "quell.yaml")]
+        self.names.adopt(node, self.nodes)
+        self.collectors.append(Collector(node))
 
     def start(self):
         super().start()
         self.home, self.functions = Home(self), SmallFunctions(self)
         self.mails = [self.home.add_tenant(name) for name in ("acme", "books")]
-        self.home.activate(self.functions.signed(*self.functions.parts["hello"]))
+        for name in "hello", "busy":
+            self.home.activate(self.functions.signed(*self.functions.parts[name]))
         self.backups.mkdir()
         return self
 
@@ -84,6 +96,8 @@ class Deployment(Sites):
             shutil.rmtree(self.copy_of(node), ignore_errors=True)
         for index in range(self.network.count):
             dial.TLS.pop(self.network.host(index), None)
+        for service in self.names, *self.collectors:
+            service.close()
         return super().stop()
 
     def cli(self, node, *arguments, **variables):

@@ -9,6 +9,9 @@ import signal
 from collections.abc import Callable
 from typing import NamedTuple
 
+from cluster import outlast
+
+from .clients import overloading, request
 from .deployment import REGIONS
 
 
@@ -17,15 +20,18 @@ class Kind(NamedTuple):
     targets: str
     """The deployment's list of the nodes that this fault can hit."""
     claims: tuple
-    """A round breaks a node's `process`, `clock` or `disk` once, and has one `lost disk` in all."""
+    """A round breaks a node's `process`, `clock` or `disk` once, and has one of each `SINGLE`."""
+    lasts: bool = False
+    """The cluster must heal from the round's other faults while this one goes on."""
 
 
 KINDS = {}
+SINGLE = ("lost disk", "overload")
 
 
-def fault(targets="everyone", claims=()):
+def fault(targets="everyone", claims=(), lasts=False):
     def register(play):
-        KINDS[play.__name__] = Kind(play, targets, claims)
+        KINDS[play.__name__] = Kind(play, targets, claims, lasts)
         return play
     return register
 
@@ -156,3 +162,34 @@ def new_disk(sites, node, _):
     shutil.rmtree(node.data)
     sites.resume(node)
     yield [node]
+
+
+# Causes that all nodes share.
+
+@fault(lasts=True)
+def stalled_log(sites, *_):
+    for collector in sites.collectors:
+        collector.stall()
+    for node in sites.everyone:
+        request(node, "/v1/check", key="wrong")  # which the node logs
+    yield []
+    for collector in sites.collectors:
+        collector.resume()
+
+
+@fault(claims=["process"], lasts=True)
+def silent_dns(sites, node, _):
+    """One node also stands still until its connections have dropped."""
+    sites.names.silence()
+    node.signal(signal.SIGSTOP)
+    outlast(7)
+    node.signal(signal.SIGCONT)
+    yield [node]
+    sites.names.silent_for.clear()
+
+
+@fault(claims=["overload"])
+def overloaded_function(sites, *_):
+    """Only the calls of that function may fail."""
+    with overloading(sites.everyone, "/f/busy/"):
+        yield []

@@ -38,7 +38,7 @@ class Seed:
         self.sites, self.number, self.kinds, self.single_share = sites, number, kinds, single_share
         self.judge = Judge()
         self.clients, self.operator = Clients(sites, self.judge), Operator(sites, self.judge)
-        self.admins = Admins(sites, self.judge)
+        self.admins, self.lasting = Admins(sites, self.judge), []
 
     def play(self, seconds):
         with self.traffic():
@@ -82,7 +82,7 @@ class Seed:
         for _ in range(1 if chance.random() < self.single_share else chance.randint(2, 4)):
             kind = faults.KINDS[name := chance.choice(self.kinds)]
             node = chance.choice(getattr(self.sites, kind.targets))
-            claims = {what if what == "lost disk" else (what, node) for what in kind.claims}
+            claims = {what if what in faults.SINGLE else (what, node) for what in kind.claims}
             if not claims & claimed:
                 claimed |= claims
                 chosen.append((name, node))
@@ -103,6 +103,8 @@ class Seed:
         affected = self.break_and_mend(chosen, chance, random.Random(f"{self.number}/{name}"))
         self.admins.await_hold()
         commands = self.await_health(may_intervene=bool(lost) or self.admins.may_be_held)
+        while self.lasting:
+            next(self.lasting.pop(), None)
         if commands is None:
             judge.find(UNHEALED, name)
             return False
@@ -125,6 +127,7 @@ class Seed:
     def break_and_mend(self, chosen, chance, admins_chance):
         """Returns the nodes that the faults have affected."""
         affected, active, commands = set(), [], []
+        pids = [node.pid for node in self.sites.everyone]
 
         def own_chance():
             return random.Random(chance.random())
@@ -141,8 +144,9 @@ class Seed:
                 for name, node in chosen:
                     outlast(chance.uniform(0, 2))
                     self.judge.say(f"    {name} {node.name}")
-                    active.append(faults.KINDS[name].play(self.sites, node, own_chance()))
-                    affected.update(next(active[-1]))
+                    playing = self.lasting if faults.KINDS[name].lasts else active
+                    playing.append(faults.KINDS[name].play(self.sites, node, own_chance()))
+                    affected.update(next(playing[-1]))
                     if "lost disk" in faults.KINDS[name].claims:
                         self.judge.lost_disk(node)
                 holds = len(chosen) > 1 and admins_chance.random() < 0.5
@@ -154,6 +158,9 @@ class Seed:
                 for fault in chance.sample(active, len(active)):
                     outlast(chance.uniform(0, 1))
                     next(fault, None)
+                # A stated limit: a node that restarts has forgotten the addresses of its peers.
+                while self.lasting and pids != [node.pid for node in self.sites.everyone]:
+                    next(self.lasting.pop(), None)
                 self.judge.say("    mended")
         for command in commands:
             command.result()
