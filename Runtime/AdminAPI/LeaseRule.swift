@@ -26,6 +26,7 @@ extension AdminEndpoint {
         // Revocations are final, so their order does not matter. A tenant's only link key can be
         // revoked only after another one was added.
         case .endKey, .endDeployer, .endLinkKey, .endReceiptKey, .ban, .addLinkKey: return .exempt
+        case .endSiteKey: return .exempt
         // These must work in a cluster that has no majority.
         case .changeRecovery, .changeVoters, .leave, .leaveMember, .evict, .backup, .repair:
             return .exempt

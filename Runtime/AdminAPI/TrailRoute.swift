@@ -190,6 +190,7 @@ extension AdminService {
         let secrets: [String: String] = [
             "cluster-key": "cluster key", "link-secret": "link secret", "token-key": "link key",
             "receipt-key": "receipt key", "signup-key": "signature of sign-up key",
+            "site-key": "site key",
         ]
         if let kind = secrets[parts.first ?? ""], let id = parts.last { return "\(kind) \(id)" }
         if register.name == Draft.undoName {

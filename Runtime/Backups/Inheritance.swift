@@ -17,6 +17,9 @@ struct Inheritance {
     /// The public encryption and signing keys that make up the current recovery key; nil if the
     /// cluster has no recovery key.
     let recoveryKey: [UInt8]?
+    /// The sites whose keys were in use. The restore drops those keys, because the backup may lack
+    /// a revocation, and a cluster that is restored for a drill could empty a real outbox.
+    let sites: [String]
 
     /// Selects the settings and keys to keep.
     ///
@@ -28,8 +31,12 @@ struct Inheritance {
         // Settings about the cluster key are dropped, because a restore creates a new key.
         settings = signatories.believed.values
             .filter { !$0.isOfFounding && !$0.name.starts(with: "cluster-key/".utf8) }
+            .filter { !$0.isSiteKey }
             .sorted { $0.name.lexicographicallyPrecedes($1.name) }
         admins = (signatories.roster?.admins ?? []).suffix(Cluster.Limits.rosterKeysCount - 1)
         recoveryKey = signatories.recoveryKeys.last
+        sites = signatories.believed.values.filter { $0.isSiteKey && !$0.final }
+            .map { String(decoding: $0.name.dropFirst(SiteKey.namePrefix.count), as: UTF8.self) }
+            .sorted()
     }
 }

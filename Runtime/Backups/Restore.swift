@@ -126,7 +126,7 @@ extension RestoreOrder {
             // merging several sources. In that case, `goOn` discards the digest.
             if found.backups.links.count + found.directories.count > 1 { filling.goOn() }
             var restored = try self.found(&filling, wholeMillis: wholeMillis)
-            restored.remarks = found.remarks
+            restored.remarks = found.remarks + restored.remarks
             restored.remarks += damaged.map {
                 "\($0) is damaged; its records and settings may be incomplete or outdated"
             }
@@ -169,8 +169,10 @@ extension RestoreOrder {
         else { throw BackupFault.damaged }
         let own = Origin(node: filling.refill.nodeID, epoch: filling.refill.epoch)
         let old = filling.registers.values.sorted { $0.name.lexicographicallyPrecedes($1.name) }
+        let inherited: Inheritance = Inheritance(old)
         let registers = try registers(
             after: old,
+            inherited,
             secret: secret,
             own: own,
             wholeMillis: wholeMillis
@@ -189,17 +191,21 @@ extension RestoreOrder {
         let count = try filling.refill.finish(key, expecting: digest, recounts: true)
         return Restored(
             marksCount: count,
-            wholeText: wholeMillis > 0 ? Timestamp.text(millis: wholeMillis) : "an unknown moment"
+            wholeText: wholeMillis > 0 ? Timestamp.text(millis: wholeMillis) : "an unknown moment",
+            remarks: inherited.sites.map {
+                "the site \($0) needs a new key: run `quell site-key add`, and replace the key "
+                    + "file on its nodes without restarting them"
+            }
         )
     }
 
     private func registers(
         after stored: [Register],
+        _ inherited: Inheritance,
         secret: ClusterSecret,
         own: Origin,
         wholeMillis: UInt64
     ) throws -> [Register] {
-        let inherited = Inheritance(stored)
         let old = inherited.settings
         let admins = endsAdminKeys ? [] : inherited.admins
         let known = Eras(old).known

@@ -189,6 +189,7 @@ package enum AdminRoute: RouteTable {
     case receiptKeys, addReceiptKey, endReceiptKey
     case secrets, setSecret, endSecret
     case linkKeys, addLinkKey, endLinkKey
+    case siteKeys, addSiteKey, endSiteKey
     case adminKeys, addAdminKey, endAdminKey, addRestrictedKey
     case linkSecrets, addLinkSecret, endLinkSecret
     case clusterKeys, useClusterKey, endClusterKey
@@ -290,6 +291,9 @@ package enum AdminRoute: RouteTable {
         case .linkKeys: Route("/v1/link-keys", .get, .admin)
         case .addLinkKey: Route("/v1/link-keys", .post, .admin)
         case .endLinkKey: Route("/v1/link-keys", .delete, .admin)
+        case .siteKeys: Route("/v1/site-keys", .get, .admin)
+        case .addSiteKey: Route("/v1/site-keys", .post, .admin)
+        case .endSiteKey: Route("/v1/site-keys", .delete, .admin)
         case .linkSecrets: Route("/v1/link-secrets", .get, .admin)
         case .addLinkSecret: Route("/v1/link-secrets", .post, .admin)
         case .endLinkSecret: Route("/v1/link-secrets", .delete, .admin)

@@ -301,6 +301,8 @@ package final class Catalog: Sendable {
     package let sleepingAdmins: [[UInt8]]
     /// When a backup was last made; nil for never.
     package let backupMillis: UInt64?
+    /// The site keys by their IDs; only full nodes have them.
+    package let siteKeys: [UInt32: KnownSiteKey]
 
     /// Builds from registers.
     ///
@@ -401,6 +403,7 @@ package final class Catalog: Sendable {
         recoveryLocks = signatories.recoveryKeys.suffix(1).compactMap { RecoveryLock($0) }
         sleepingAdmins = builder.sleepingAdmins
         backupMillis = builder.backupMillis
+        siteKeys = builder.siteKeys
         let banned = Set(builder.bans.map(\.digest))
         self.banned = banned
         let purged: PurgeOrders = signatories.purged
@@ -604,6 +607,7 @@ package struct CatalogBuilder {
     var prefixes: [String] = []
     var linkRoutes: [FunctionRoute] = []
     var bans: [KnownBan] = []
+    var siteKeys: [UInt32: KnownSiteKey] = [:]
     private var deletions: Deletions = Deletions()
     /// The tenants that a sign-up key has created.
     private var signedUp: Set<TenantID> = []
@@ -664,6 +668,7 @@ package struct CatalogBuilder {
                 admins.append(hash)
             }
         case .backup(let millis): backupMillis = millis
+        case .siteKey(let key): siteKeys[key.id] = KnownSiteKey(key: key, isRevoked: register.final)
         case .action: break
         case .era, .accept, .clusterSecret, .clusterKey, .recovery, .signers: break
         case .key(let tenant, let name, let hash, let scopes, let right, let isTenantOnly):
@@ -785,7 +790,7 @@ package struct CatalogBuilder {
                 throw .malformed
             }
         case .erased(let tenant): tenants[tenant]?.isErased = true
-        case .ledger, .action, .functionGrant: break
+        case .ledger, .action, .functionGrant, .siteKey: break
         case .key, .admin, .clusterSecret, .voters, .format, .deployer, .function, .ban,
             .prefix, .recovery, .backup, .era, .accept, .clusterKey, .linkSecret, .signers:
             break

@@ -43,7 +43,7 @@ package enum SettingOwner: ShardKey {
             self = .tenant(id)
         case .receiptKey, .recoveryClaim, .admin, .clusterSecret, .clusterKey, .linkSecret,
             .signers, .voters, .format, .deployer, .function, .ban, .prefix, .ledger, .recovery,
-            .backup, .era, .accept, .signUpKey:
+            .backup, .era, .accept, .signUpKey, .siteKey:
             self = .cluster
         }
     }

@@ -69,6 +69,7 @@ public enum Feature: String, CaseIterable, Sendable {
     case settingOrder = "setting_order"
     case adminRoles = "admin_roles"
     case bounceStatuses = "bounce_statuses"
+    case siteKeys = "site_keys"
 
     /// The first format, and version of the peer protocol, that has the feature.
     public var firstFormat: UInt16 { row.format }
@@ -143,6 +144,7 @@ public enum Feature: String, CaseIterable, Sendable {
         case .settingOrder: (8, "ordering of settings by the clock")
         case .adminRoles: (8, "admin keys with a role")
         case .bounceStatuses: (8, "the status codes of bounces")
+        case .siteKeys: (9, "site keys")
         }
     }
 }

@@ -18,6 +18,7 @@
 //     cluster/secret                       sealed secret | admins beside the founder, if any
 //     cluster-key/K                        id u64 | in use since, milliseconds u64 | sealed secret
 //     link-secret/K                        id u64 | created u64 | u8 1 once backed up | sealed
+//     site-key/NAME                        as in SiteKey.swift; final once revoked
 //     signers/FOUNDER                      as in Roster.swift
 //     voters                               as in Voters.swift, then its charter (Charter.swift)
 //     format                               u16: written on every disk from now on (upgrade)
@@ -156,6 +157,8 @@ public enum Setting: Equatable, Sendable {
     case clusterKey(id: UInt64, usedMillis: UInt64, sealed: [UInt8])
     /// What token masters are derived from, in the place of the cluster secret that seals it.
     case linkSecret(id: UInt64, createdMillis: UInt64, isBackedUp: Bool, sealed: [UInt8])
+    /// The key of a group of cache nodes that lack the cluster key. Since format 9.
+    case siteKey(SiteKey)
     /// The admin keys that sign.
     case signers(Roster)
     /// The voters in force.
@@ -221,6 +224,7 @@ public enum Setting: Equatable, Sendable {
             case .clusterSecret: "cluster/secret"
             case .clusterKey(let id, _, _): "cluster-key/" + hexText(id)
             case .linkSecret(let id, _, _, _): "link-secret/" + hexText(id)
+            case .siteKey(let key): "site-key/" + key.name
             case .signers(let roster): "signers/" + hexText(roster.founder)
             case .voters: String(decoding: Setting.votersName, as: UTF8.self)
             case .format: "format"
@@ -256,6 +260,7 @@ public enum Setting: Equatable, Sendable {
             out.append(field: pepper)
             if !creator.isEmpty { out.append(field: creator) }
         case .tenantClaim(let claim): claim.encode(into: &out)
+        case .siteKey(let key): key.encode(into: &out)
         case .signUpKey(let publicKey, let creator, let name):
             out.append(field: publicKey)
             out.append(field: creator)
@@ -463,6 +468,7 @@ public enum Setting: Equatable, Sendable {
                 isBackedUp: isBackedUp,
                 sealed: try cursor.secret(bytes)
             )
+        case "site-key": self = .siteKey(try SiteKey(bytes, at: &cursor))
         case "signers": self = .signers(try Roster(bytes, at: &cursor))
         case "voters": self = .voters(try register.voters(at: &cursor))
         case "format": self = .format(try cursor.u16(bytes))

@@ -87,6 +87,8 @@ public struct ClusterSecret: Equatable, Sendable {
         case deployKey = "quell-sealed-deploy-key-1"
         /// The seed of a key that signs receipts.
         case receiptKey = "quell-sealed-receipt-key-1"
+        /// The secrets of a site's handshake.
+        case siteKey = "quell-sealed-site-key-1"
     }
 
     /// A fresh secret: once, at bootstrap.

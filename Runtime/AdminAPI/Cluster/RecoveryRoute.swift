@@ -57,6 +57,9 @@ extension AdminService {
                 json.endObject()
             }
             json.endArray()
+            // Disks that were rolled back may lack a revocation.
+            let sites: [KnownSiteKey] = recovery.isClosed ? catalog.allSiteKeys : []
+            json.strings("site_keys", sites.filter { !$0.isRevoked }.map(\.key.name))
             json.key("admin_keys")
             json.beginArray()
             for key in admins {

@@ -150,6 +150,7 @@ extension AdminRoute: DescribedRoutes {
         case .endReceiptKey: .endReceiptKey
         case .recovery, .changeRecovery, .backup, .backupPiece: copying
         case .linkKeys, .addLinkKey, .endLinkKey: linkKey
+        case .siteKeys, .addSiteKey, .endSiteKey: siteKey
         case .adminKeys, .addAdminKey, .endAdminKey, .linkSecrets, .addLinkSecret, .endLinkSecret,
             .clusterKeys, .useClusterKey, .endClusterKey, .recoveryKeys, .addRecoveryKey,
             .endRecoveryKey, .addRestrictedKey:
@@ -289,6 +290,7 @@ extension AdminRoute: DescribedRoutes {
                         .object(["tenant": Shape.text.orNull, "name": .text, "scopes": .scopes])
                     ),
                     "admin_keys": .list(.object(["id": .id, "name": .text])),
+                    "site_keys": .list(.text),
                 ])
             )
         default:
@@ -711,7 +713,7 @@ extension Shape {
     fileprivate static let cacheNode: Shape = object([
         "name": text, "id": id, "region": text, "zone": text, "lost": time.orNull,
         "state": words(["ready", "not_ready", "lost"]), "failing": list(text),
-        "lagging": list(text),
+        "lagging": list(text), "site": text.orNull,
     ])
     fileprivate static let nodeLog: Shape = object([
         "name": text, "id": text, "answered": flag, "lines": functionLines,

@@ -62,7 +62,7 @@ struct OperationTag: Equatable, Sendable {
             "Keys",
             "API keys and the cluster's own keys.",
             "keys key-limits admin-keys cluster-keys link-keys link-secrets receipt-keys "
-                + "recovery-keys"
+                + "recovery-keys site-keys"
         ),
         OperationTag("Functions", "Deployed functions.", "f functions deployers secrets"),
         cluster,

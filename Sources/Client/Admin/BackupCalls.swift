@@ -96,6 +96,8 @@ public struct RecoveryState: Sendable {
     public let keys: [SleepingKey]
     /// Admin keys that do.
     public let adminKeys: [(id: String, name: String)]
+    /// The site keys in use, whose revocation a rollback may have lost.
+    package let siteKeys: [String]
     /// The node's answer as one line of JSON.
     public let json: String
 }
@@ -148,6 +150,7 @@ extension QuellClient {
             locksCount: json["recovery_keys"]?.integer ?? 0,
             keys: keys.rows,
             adminKeys: admins.rows,
+            siteKeys: json["site_keys"]?.array?.compactMap(\.string) ?? [],
             json: keys.json
         )
     }

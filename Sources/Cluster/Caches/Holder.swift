@@ -181,7 +181,7 @@ public struct Holder: Sendable {
         while notes.linesCount < tables * bounds.interestLinesCount { notes.grow() }
         interest = notes
         var guest = Guest(link: link)
-        guest.owed = registers
+        guest.owed = registers.filter { !$0.isSiteKey }
         let at = guests.firstIndex { $0 == nil } ?? guests.count
         if at == guests.count { guests.append(guest) } else { guests[at] = guest }
         feed(at, &effects)
@@ -413,7 +413,7 @@ public struct Holder: Sendable {
             tell(change, now, &effects)
             guard let register = change.register else { return }
             notePurge(register)
-            tell(register, &effects)
+            if !register.isSiteKey { tell(register, &effects) }
         case .vouch(let lease): self.lease = lease
         case .persist(_, let change):
             // This bug, which only tests enable, reports a consent before its commit, although a

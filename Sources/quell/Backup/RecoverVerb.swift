@@ -290,6 +290,12 @@ extension RecoveryState {
                     "key \(key.name) of \(key.tenant)\t\(word) \(key.scopes.joined(separator: ","))"
             )
         }
+        for name in siteKeys {
+            print(
+                "Site key `\(name)` is valid. If you had revoked it, revoke it again.",
+                piped: "site key \(name)\tvalid"
+            )
+        }
         for key in adminKeys {
             print(
                 "Admin key `\(key.name)` (\(key.id)) is \(state).",

@@ -9,6 +9,7 @@ struct AuditLogSentence {
         "tenant": "deleted", "stream": "deleted", "topic": "deleted", "key": "revoked",
         "admin": "revoked", "deployer": "revoked", "token-key": "retired", "recovery": "retired",
         "cluster-key": "removed", "link-secret": "removed", "receipt-key": "retired",
+        "site-key": "revoked",
     ]
 
     /// The setting's stored name, such as `topic/TENANT/STREAM/TOPIC`.
