@@ -441,7 +441,7 @@ public enum Setting: Equatable, Sendable {
                 tenant,
                 id: id,
                 createdSeconds: created,
-                sealedMaster: try cursor.secret(bytes)
+                sealedMaster: try cursor.field(bytes, limit: Limits.linkKeyPartsBytes)
             )
         case "admin":
             let publicKey = try cursor.secret(bytes)

@@ -18,6 +18,7 @@
 // its key is retired. Mail to an expired one is accepted, and the link that it quotes decides.
 
 internal import Cipher
+internal import Crypto
 import Suppression
 
 /// What an address of ours is for.
@@ -121,8 +122,18 @@ struct MailboxKey: Sendable {
     private let hiding: HMACKey
 
     init(master: [UInt8], context: [UInt8]) {
-        tagging = HMACKey(SealingKey.derive(master, context, "quell-mailbox-1"))
-        hiding = HMACKey(SealingKey.derive(master, context, "quell-mailbox-1-stream"))
+        self.init(parts: MailboxKey.parts(master, context)[...])
+    }
+
+    /// Takes the 64 bytes that `parts` returned.
+    init(parts: ArraySlice<UInt8>) {
+        tagging = HMACKey(SymmetricKey(data: Array(parts.prefix(32))))
+        hiding = HMACKey(SymmetricKey(data: Array(parts.suffix(32))))
+    }
+
+    static func parts(_ master: [UInt8], _ context: [UInt8]) -> [UInt8] {
+        SealingKey.bytes(master, context, "quell-mailbox-1")
+            + SealingKey.bytes(master, context, "quell-mailbox-1-stream")
     }
 
     /// Writes the tag of a header and its plain text, and then the hidden text.

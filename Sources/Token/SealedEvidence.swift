@@ -20,7 +20,7 @@ extension TokenKeyRing {
         let sealing = try newest()
         let head = TokenKeyRing.head(sealing.id)
         let header = TokenKeyRing.bound(head, to: key)
-        let sealed = head + sealing.evidence.seal(try packed(text), header: header)
+        let sealed = try head + sealing.evidence.held().seal(packed(text), header: header)
         guard sealed.count + ConsentAuthor.encodedBytes <= Suppression.Limits.evidenceBytes else {
             throw .tooLong
         }
@@ -33,7 +33,7 @@ extension TokenKeyRing {
         if stored.first == UInt8(ascii: "{") { return stored }
         let (head, id, sealed) = try TokenKeyRing.split(stored)
         let header = TokenKeyRing.bound(head, to: key)
-        return try unpacked(try self.key(id).evidence.open(sealed, header: header))
+        return try unpacked(try self.key(id).evidence.held().open(sealed, header: header))
     }
 }
 

@@ -40,7 +40,8 @@ extension TokenKeyRing {
         let head = TokenKeyRing.head(sealing.id)
         var plain: [UInt8] = []
         dot.encode(into: &plain)
-        let sealed = sealing.consent.seal(plain, header: TokenKeyRing.bound(head, to: key))
+        let sealed = try sealing.consent.held()
+            .seal(plain, header: TokenKeyRing.bound(head, to: key))
         return Base64URL.encode(head + sealed)
     }
 
@@ -50,7 +51,7 @@ extension TokenKeyRing {
     public func openConsent(_ text: Span<UInt8>, of key: MarkKey) throws(TokenError) -> Dot {
         let (head, id, sealed) = try TokenKeyRing.split(text)
         let header = TokenKeyRing.bound(head, to: key)
-        let plain = try trusted(id).consent.open(sealed, header: header)
+        let plain = try trusted(id).consent.held().open(sealed, header: header)
         var cursor = ByteCursor()
         do {
             return try Dot(plain.span, at: &cursor)
@@ -84,7 +85,8 @@ extension TokenKeyRing {
             plain.append(item.key.reason.raw)
             item.dot.encode(into: &plain)
         }
-        let sealed = sealing.undo.seal(plain, header: TokenKeyRing.bound(head, to: person))
+        let sealed = try sealing.undo.held()
+            .seal(plain, header: TokenKeyRing.bound(head, to: person))
         return Base64URL.encode(head + sealed)
     }
 
@@ -98,7 +100,7 @@ extension TokenKeyRing {
     ) throws(TokenError) -> [UndoItem] {
         let (head, id, sealed) = try TokenKeyRing.split(text)
         let header = TokenKeyRing.bound(head, to: person)
-        let plain = try trusted(id).undo.open(sealed, header: header)
+        let plain = try trusted(id).undo.held().open(sealed, header: header)
         var cursor = ByteCursor()
         var items: [UndoItem] = []
         do {

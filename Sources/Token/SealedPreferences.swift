@@ -164,12 +164,12 @@ extension TokenKeyRing {
         let key: TokenKey = try newest()
         let head: [UInt8] = TokenKeyRing.head(key.id)
         // The leading byte keeps an empty list from being an empty plaintext.
-        return head + key.preferences.seal([form] + plain, header: head + subject)
+        return try head + key.preferences.held().seal([form] + plain, header: head + subject)
     }
 
     private func unseal(_ bytes: [UInt8], beside subject: [UInt8]) throws(TokenError) -> [UInt8] {
         let (head, id, sealed) = try TokenKeyRing.split(bytes)
-        return Array(try trusted(id).preferences.open(sealed, header: head + subject))
+        return Array(try trusted(id).preferences.held().open(sealed, header: head + subject))
     }
 }
 

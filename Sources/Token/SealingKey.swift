@@ -34,6 +34,17 @@ struct SealingKey: Sendable {
         nonces = HMACKey(SealingKey.derive(master, context, "\(purpose)-iv"))
     }
 
+    /// Takes the 64 bytes that `parts` returned.
+    init(parts: ArraySlice<UInt8>) {
+        key = CipherKey(SymmetricKey(data: Array(parts.prefix(32))))
+        nonces = HMACKey(SymmetricKey(data: Array(parts.suffix(32))))
+    }
+
+    /// Both keys of a purpose, for a node that must not have the master.
+    static func parts(_ master: [UInt8], _ context: [UInt8], _ purpose: String) -> [UInt8] {
+        bytes(master, context, purpose) + bytes(master, context, "\(purpose)-iv")
+    }
+
     static func derive(_ master: [UInt8], _ context: [UInt8], _ purpose: String) -> SymmetricKey {
         SymmetricKey(data: bytes(master, context, purpose))
     }
@@ -96,6 +107,14 @@ struct SealingKey: Sendable {
         let rest = sealed.extracting(droppingFirst: SealingKey.nonceBytes)
         guard let plain = key.open(rest, header: header, nonce: nonce) else { throw .forged }
         return plain
+    }
+}
+
+extension SealingKey? {
+    /// The key, unless this node is a site, which lacks it.
+    func held() throws(TokenError) -> SealingKey {
+        guard let self else { throw .unknownKey }
+        return self
     }
 }
 

@@ -40,10 +40,11 @@ public struct TokenKey: Sendable {
     public let isRetired: Bool
     let tenant: TenantID
     let link: SealingKey
-    let consent: SealingKey
-    let undo: SealingKey
-    let preferences: SealingKey
-    let evidence: SealingKey
+    /// A site lacks these four, with which it could remove suppressions or read evidence.
+    let consent: SealingKey?
+    let undo: SealingKey?
+    let preferences: SealingKey?
+    let evidence: SealingKey?
     let ref: SealingKey
     let address: SealingKey
     let mailbox: MailboxKey
@@ -60,9 +61,7 @@ public struct TokenKey: Sendable {
         self.createdSeconds = createdSeconds
         self.isRetired = isRetired
         self.tenant = tenant
-        var context: [UInt8] = []
-        context.append(bigEndian: tenant.raw)
-        context.append(bigEndian: id)
+        let context: [UInt8] = TokenKey.context(tenant, id)
         let bytes = master.bytes
         link = SealingKey(master: bytes, context: context, purpose: "quell-link-1")
         consent = SealingKey(master: bytes, context: context, purpose: "quell-consent-1")
@@ -72,6 +71,41 @@ public struct TokenKey: Sendable {
         ref = SealingKey(master: bytes, context: context, purpose: "quell-ref-1")
         address = SealingKey(master: bytes, context: context, purpose: "quell-address-1")
         mailbox = MailboxKey(master: bytes, context: context)
+    }
+
+    /// A site's key, from the result of `siteParts`; nil for any other length.
+    public init?(
+        id: UInt32,
+        createdSeconds: UInt64,
+        isRetired: Bool,
+        siteParts parts: [UInt8],
+        tenant: TenantID
+    ) {
+        guard parts.count == 256 else { return nil }
+        self.id = id
+        self.createdSeconds = createdSeconds
+        self.isRetired = isRetired
+        self.tenant = tenant
+        link = SealingKey(parts: parts[..<64])
+        ref = SealingKey(parts: parts[64..<128])
+        address = SealingKey(parts: parts[128..<192])
+        mailbox = MailboxKey(parts: parts[192...])
+        (consent, undo, preferences, evidence) = (nil, nil, nil, nil)
+    }
+
+    /// The derived keys with which a site makes and reads links.
+    public static func siteParts(of master: TokenMaster, tenant: TenantID, id: UInt32) -> [UInt8] {
+        let context: [UInt8] = TokenKey.context(tenant, id)
+        return ["quell-link-1", "quell-ref-1", "quell-address-1"]
+            .flatMap { SealingKey.parts(master.bytes, context, $0) }
+            + MailboxKey.parts(master.bytes, context)
+    }
+
+    private static func context(_ tenant: TenantID, _ id: UInt32) -> [UInt8] {
+        var context: [UInt8] = []
+        context.append(bigEndian: tenant.raw)
+        context.append(bigEndian: id)
+        return context
     }
 
     /// Returns an ID for a tenant's next key: the tenant's hint, followed by random bits.

@@ -102,7 +102,7 @@ import Testing
     func purposes() throws {
         let token = try key(1)
         let plain = Array("plain".utf8)
-        let keys = [token.link, token.consent, token.undo]
+        let keys = [token.link, token.consent, token.undo].compactMap { $0 }
         for (i, sealing) in keys.enumerated() {
             let sealed = sealing.seal(plain, header: [1])
             for (j, opening) in keys.enumerated() {

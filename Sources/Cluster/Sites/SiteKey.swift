@@ -13,6 +13,8 @@ extension Limits {
     public static let siteKeysCount: Int = 1_024
     /// Connections with one key: half of `guestsCount`, so that a thief leaves room for others.
     public static let siteLinksCount: Int = guestsCount / 2
+    /// What a site gets in place of a link key's encrypted master: eight keys of 32 bytes.
+    static let linkKeyPartsBytes: Int = 256
 }
 
 /// The tenants that a site key covers.

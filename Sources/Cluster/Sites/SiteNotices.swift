@@ -1,0 +1,137 @@
+// Decides what a site may report to operators: only about itself, and only within bounds.
+//
+// Members relay these reports, add up their numbers and print their texts. Some also act on them:
+// a finding in a voter's name would tell the other voters that it is about to stop.
+
+public import Suppression
+
+extension Limits {
+    /// The largest count that a site reports, so that no sum overflows: 800,000 a second for a day.
+    static let siteCount: UInt64 = 1 << 36
+    /// The findings of one node of a site; an honest node has fewer.
+    static let siteFindingsCount: Int = 8
+}
+
+extension SiteRights {
+    /// Judges a notice from one of the site's nodes.
+    ///
+    /// - Parameters:
+    ///   - notice: what the node has sent.
+    ///   - sender: the node as its hello describes it, with the key's ID in its own.
+    ///   - owner: returns the tenant of the API key with this principal.
+    /// - Returns: the verdict, which is never `refuse`.
+    public func judge(
+        _ notice: PeerNotice,
+        from sender: NodeReport,
+        owner: (UInt64) -> TenantID?
+    ) -> SiteVerdict<PeerNotice> {
+        func isOwn(_ node: NodeID) -> Bool { (node.raw ^ sender.node.raw) << 32 == 0 }
+        switch notice {
+        case .keyUses(let uses):
+            return .pass(.keyUses(uses.filter { owner($0.key).map(key.tenants.contains) == true }))
+        case .profile(let profile): return .pass(.profile(own(profile, of: sender.name)))
+        case .log: return .pass(notice)
+        case .fleet(let update):
+            guard update.presence == .own || update.presence == .stopped,
+                isOwn(update.report.node), update.report.isCache
+            else { return .ignore }
+            return .pass(.fleet(FleetUpdate(update.presence, own(update.report, as: sender))))
+        case .shadow(let report, let isRelayed):
+            guard !isRelayed, isOwn(report.node), report.isCache,
+                covers(function: report.shadow.function)
+            else { return .ignore }
+            return .pass(.shadow(own(report, as: sender), isRelayed: false))
+        case .wantLog, .wantNodeLog, .caches, .fullNodes, .purged: return .close
+        }
+    }
+
+    /// No member's name has a slash, and no member's finding has this cause.
+    private func own(_ told: NodeProfile, of name: String) -> NodeProfile {
+        var profile: NodeProfile = told
+        (profile.name, profile.publicURL) = (name, printable(told.publicURL))
+        var health: HealthReport = HealthReport()
+        health.findings = (told.health?.findings ?? []).prefix(Limits.siteFindingsCount).map {
+            HealthFinding(
+                $0.kind,
+                Self.sharedCauses.contains($0.cause) ? $0.cause : "site",
+                node: "\(key.name)/\(name)",
+                "site \(key.name): \(printable($0.problem))",
+                next: printable($0.next)
+            )
+        }
+        profile.health = health
+        return profile
+    }
+
+    /// The causes that only inform operators.
+    private static let sharedCauses: Set<String> = [
+        "outbox", "outbox_disk", "outbox_set_aside", "fragile_edge", "far_edge", "rule_overdue",
+        "function_arriving", "disk_space",
+    ]
+
+    private func own(_ told: NodeReport, as sender: NodeReport) -> NodeReport {
+        var report: NodeReport = sender
+        (report.sequence, report.isReady) = (told.sequence, told.isReady)
+        report.loaded = Set(told.loaded.prefix(2 * Limits.artifactsCount))
+        for (name, var one) in told.functions where covers(function: name) {
+            for counts in [\FunctionReport.total, \.active, \.trial] {
+                one[keyPath: counts] = one[keyPath: counts].combined(with: CallCounts()) {
+                    min($0 | $1, Limits.siteCount)
+                }
+            }
+            report.functions[name] = one
+        }
+        return report
+    }
+
+    private func own(_ told: ShadowReport, as sender: NodeReport) -> ShadowReport {
+        var report: ShadowReport = ShadowReport(
+            node: sender.node,
+            run: told.run,
+            name: sender.name,
+            isCache: true
+        )
+        (report.shadow, report.sequence) = (told.shadow, told.sequence)
+        report.isStopping = told.isStopping
+        for total in ShadowTally.totals {
+            report.counts[keyPath: total] = min(told.counts[keyPath: total], Limits.siteCount)
+        }
+        for (change, var difference) in told.counts.differences
+        where printable(change.name) == change.name {
+            difference.count = min(difference.count, Limits.siteCount)
+            difference.example.atMillis = min(difference.example.atMillis, Limits.keyMillisEnd)
+            difference.example.field = printable(difference.example.field)
+            report.counts.differences[change] = difference
+        }
+        return report
+    }
+}
+
+extension ArtifactNotice {
+    /// The notice with a bounded time and a printable cause of failure.
+    var sanitized: ArtifactNotice {
+        var notice: ArtifactNotice = self
+        notice.publishedMillis = min(publishedMillis, Limits.keyMillisEnd)
+        if case .failed(let why) = state { notice.state = .failed(printable(why)) }
+        return notice
+    }
+}
+
+extension TrialReport {
+    /// The report with bounded counts.
+    var sanitized: TrialReport {
+        var report: TrialReport = self
+        for count in [\TrialReport.calls, \.failed, \.compared, \.differing, \.loosened] {
+            report[keyPath: count] = min(self[keyPath: count], Limits.siteCount)
+        }
+        return report
+    }
+}
+
+/// Replaces each character other than printable ASCII, so the text is no longer than it arrived.
+private func printable(_ text: String) -> String {
+    let bytes: [UInt8] = text.unicodeScalars.map {
+        (0x20..<0x7F).contains($0.value) ? UInt8($0.value) : UInt8(ascii: "?")
+    }
+    return String(decoding: bytes, as: UTF8.self)
+}
