@@ -19,7 +19,7 @@ cd "$(dirname "$0")/.."
 
 seconds=${1:-60}
 targets=(resp http token link form csv ndjson qfn address mail peer register member log cache state
-    sheet hashes evidence webhook milter table h11 scripts)
+    sheet hashes evidence webhook milter table site h11 scripts)
 [[ $# -ge 2 ]] && targets=("$2")
 scratch=.build-fuzz
 built=$scratch/release

@@ -1,12 +1,16 @@
-// The site keys in a full node's catalog, and which nodes belong to a site.
+// The site keys in a full node's catalog, and the keys that it decrypts for sites.
 
+import Address
 package import Cluster
 package import Suppression
+import Token
 
 /// A site key, revoked or not.
 package struct KnownSiteKey: Equatable, Sendable {
     package let key: SiteKey
     package let isRevoked: Bool
+
+    package var rights: SiteRights { SiteRights(key) { try? Names.tenantID($0) } }
 }
 
 extension Catalog {
@@ -15,4 +19,22 @@ extension Catalog {
 
     /// The site of a cache node; nil for a node that has the cluster key.
     package func site(of node: NodeID) -> KnownSiteKey? { siteKeys[SiteKey.id(of: node)] }
+}
+
+extension Catalog: SiteKeyMaterial {
+    package func hashingKey(in register: Register) -> [UInt8]? {
+        guard case .tenant(let id, _, let sealed, _)? = register.setting, tenant(id) != nil else {
+            return nil
+        }
+        return try? secret?.open(sealed, for: .pepper, register: register.name)
+    }
+
+    package func linkKey(_ id: UInt32, of tenant: TenantID) -> (parts: [UInt8], isRetired: Bool)? {
+        guard let owner: KnownTenant = self.tenant(tenant), let master = owner.linkMasters[id],
+            let key: TokenKey = owner.ring.keys.first(where: { $0.id == id })
+        else { return nil }
+        return (TokenKey.siteParts(of: master, tenant: tenant, id: id), key.isRetired)
+    }
+
+    package func tenantID(named name: String) -> TenantID? { try? Names.tenantID(name) }
 }

@@ -27,6 +27,8 @@ public struct Config: Sendable {
     public var respHost: String?
     /// The address that the peer listener binds.
     public var peerHost: String?
+    /// The address that the site listener binds.
+    public var siteHost: String?
     /// The address that the metrics listener binds.
     public var metricsHost: String?
     /// Whether `/metrics` on the admin listener requires an admin key.
@@ -145,6 +147,8 @@ public struct Config: Sendable {
     public var metricsPort: Int
     /// The milter.
     public var milterPort: Int
+    /// Sites.
+    public var sitePort: Int
     /// ACME challenges.
     public var acmePort: Int
     /// Run functions as wasm modules; false: the built-ins.
@@ -236,6 +240,7 @@ public struct Config: Sendable {
         adminHost = try reader.host(.adminListen, default: listenHost)
         respHost = try reader.host(.respListen, default: listenHost)
         peerHost = try reader.host(.peerListen, default: listenHost)
+        siteHost = try reader.host(.siteListen, default: nil)
         metricsHost = try reader.host(.metricsListen, default: nil)
         adminMetricsNeedKey = try reader.flag(.adminMetricsAuth)
         acmeHost = try reader.host(.acmeListen, default: nil)
@@ -379,6 +384,7 @@ public struct Config: Sendable {
         lmtpPort = try reader.port(.lmtpPort, base, 6)
         metricsPort = try reader.port(.metricsPort, base, 7)
         milterPort = try reader.port(.milterPort, base, 8)
+        sitePort = try reader.port(.sitePort, base, 9)
         acmePort = try reader.port(.acmePort, 80, 0)
         var linkHost: String = advertiseHost
         if let httpHost, !reader.isSet(.advertise), !isWildcard(httpHost) { linkHost = httpHost }

@@ -22,6 +22,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case respListen = "resp_listen"
     /// The address of the peer listener.
     case peerListen = "peer_listen"
+    /// The address of the listener for sites.
+    case siteListen = "site_listen"
     /// The address of the listener for metrics and health checks.
     case metricsListen = "metrics_listen"
     /// Whether `/metrics` on the admin listener requires an admin key.
@@ -148,6 +150,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case metricsPort = "metrics_port"
     /// The milter, B + 8.
     case milterPort = "milter_port"
+    /// Sites, B + 9.
+    case sitePort = "site_port"
     /// ACME challenges, 80.
     case acmePort = "acme_port"
     /// Whether functions run as wasm.

@@ -6,7 +6,7 @@ import Foundation
 /// The listeners that have an address key of their own; the raw value is their name in
 /// `tls_listeners`, logs and metrics.
 public enum ListenerKind: String, CaseIterable, Sendable {
-    case http, admin, resp, metrics, acme, peer, policy, socketmap, lmtp, milter
+    case http, admin, resp, metrics, acme, peer, policy, socketmap, lmtp, milter, site
 
     /// Those that can use TLS.
     ///
@@ -25,11 +25,12 @@ public enum ListenerKind: String, CaseIterable, Sendable {
         case .policy, .socketmap: .mailListen
         case .lmtp: .lmtpListen
         case .milter: .milterListen
+        case .site: .siteListen
         }
     }
 
     /// Whether keys or email addresses can be read on the network unless it uses TLS.
-    var carriesSecrets: Bool { ![.metrics, .acme, .peer].contains(self) }
+    var carriesSecrets: Bool { ![.metrics, .acme, .peer, .site].contains(self) }
 }
 
 /// The files and settings of TLS.
@@ -164,6 +165,7 @@ extension Config {
             case .socketmap: (mailHost, socketmapPort)
             case .lmtp: (lmtpHost, lmtpPort)
             case .milter: (milterHost, milterPort)
+            case .site: (siteHost, sitePort)
             }
         return host.map { ($0, port) }
     }
@@ -220,6 +222,12 @@ extension Config {
             throw ConfigError(
                 "\(reader.place(reader.isSet(.peerListen) ? .peerListen : .listen)): a node of a "
                     + "cluster needs its peer listener; set peer_listen to an IP address"
+            )
+        }
+        if siteHost != nil, isCache {
+            throw ConfigError(
+                "\(reader.place(.siteListen)): a cache node cannot serve sites; set site_listen on "
+                    + "voters or replicas"
             )
         }
         if acmeHost != nil, acmeFolder == nil {

@@ -68,14 +68,20 @@ final class CacheDownstream {
 
     // MARK: links
 
-    func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
+    /// `site` has the key of a site's node, and the settings that it may receive.
+    func linked(_ link: PeerLinkID, _ peer: PeerIdentity, site: (SiteKey, [Register])? = nil) {
         let name = String(decoding: peer.name, as: UTF8.self)
-        node.log.notice("a cache node connected", ["peer.name": name])
+        var facts: [String: String] = ["peer.name": name]
+        facts["site"] = site?.0.name
+        node.log.notice("a cache node connected", facts)
         linked[link] = peer
         reports[link] = CacheReport(node: peer.node, name: name)
         node.hasGuests = true
-        let registers = node.signatories.all
-        step(.linked(CacheLink(raw: link.raw), registers))
+        if let (key, registers) = site {
+            step(.linkedSite(CacheLink(raw: link.raw), registers, key.tenants))
+        } else {
+            step(.linked(CacheLink(raw: link.raw), node.signatories.all))
+        }
         step(.did(.vouch(node.lease)))
         if let said = node.witnesses.said { _ = say(.testimony(said), over: link) }
         node.deploys.step(.linked(peer.node))
@@ -97,24 +103,28 @@ final class CacheDownstream {
     }
 
     func received(_ link: PeerLinkID, _ frame: Span<UInt8>) {
-        guard let peer = linked[link] else { return }
-        do {
-            switch try CacheMessage(decoding: frame) {
-            // It fetches what it lacks. Its reports can stop a promotion, but are no votes.
-            case .rollout(.want(let digest, let offset)):
-                node.deploys.step(.received(peer.node, .want(digest, offset: offset)))
-            case .rollout(.have(let reported)): reports[link]?.versions = reported
-            case .rollout(.report(let trials)):
-                reports[link]?.trials = trials
-                node.deploys.step(.reported(cache: peer.node, trials))
-            case .rollout: break
-            case .counts(.rows(let rows)): node.counter.take(rows)
-            case .testimony(let testimony): node.witnesses.hear(testimony, from: .cache)
-            case let message: step(.received(CacheLink(raw: link.raw), message))
-            }
-        } catch {
+        guard linked[link] != nil else { return }
+        do { take(try CacheMessage(decoding: frame), over: link) } catch {
             node.log.warning("a cache node sent an invalid message; disconnecting", error)
             node.peers.end(link)
+        }
+    }
+
+    /// Handles a message; a site's must have passed `SiteRights`.
+    func take(_ message: CacheMessage, over link: PeerLinkID) {
+        guard let peer = linked[link] else { return }
+        switch message {
+        // It fetches what it lacks. Its reports can stop a promotion, but are no votes.
+        case .rollout(.want(let digest, let offset)):
+            node.deploys.step(.received(peer.node, .want(digest, offset: offset)))
+        case .rollout(.have(let reported)): reports[link]?.versions = reported
+        case .rollout(.report(let trials)):
+            reports[link]?.trials = trials
+            node.deploys.step(.reported(cache: peer.node, trials))
+        case .rollout: break
+        case .counts(.rows(let rows)): node.counter.take(rows)
+        case .testimony(let testimony): node.witnesses.hear(testimony, from: .cache)
+        default: step(.received(CacheLink(raw: link.raw), message))
         }
     }
 
@@ -140,12 +150,22 @@ final class CacheDownstream {
         case .end(let link): node.peers.end(PeerLinkID(link))
         case .read(let number, let people): begin(number, .records(people))
         case .decide(let number, let scan): begin(number, .verdicts(scan))
-        case .write(let number, let write, let isAgain)
-        where node.earlyConsents.mustWait(write.drafts):
+        case .write(let number, let write, let isAgain):
+            guard let link = machine.link(ofWrite: number).map({ PeerLinkID($0) }), link.isOfSite
+            else { return request(write, isAgain: isAgain, number: number) }
+            guard let stored: HandedWrite = node.sites?.stored(write, from: link) else {
+                return node.answer(.guest(number), .busy)
+            }
+            request(stored, isAgain: isAgain, number: number)
+        }
+    }
+
+    private func request(_ write: HandedWrite, isAgain: Bool, number: UInt64) {
+        if node.earlyConsents.mustWait(write.drafts) {
             node.earlyConsents.postpone(write.drafts, by: write.actor, for: .guest(number)) {
                 $0.requested(write, isAgain: isAgain, number: number)
             }
-        case .write(let number, let write, let isAgain):
+        } else {
             node.requested(write, isAgain: isAgain, number: number)
         }
     }
@@ -222,7 +242,11 @@ final class CacheDownstream {
         if isSaid { fed.append(id) } else { node.peers.end(id) }
     }
 
-    private func say(_ message: CacheMessage, over link: PeerLinkID) -> Bool {
+    /// Every message to a cache node passes here; false if the connection did not take it.
+    func say(_ message: CacheMessage, over link: PeerLinkID) -> Bool {
+        let permitted: CacheMessage? =
+            link.isOfSite ? node.sites?.rights(of: link)?.outgoing(message) : message
+        guard let message = permitted else { return false }
         buffer.removeAll(keepingCapacity: true)
         message.encode(into: &buffer)
         return node.peers.say(buffer, over: link)

@@ -135,9 +135,8 @@ final class CacheLogDriver {
     }
 
     private func send(_ notice: PeerNotice, over link: PeerLinkID) -> Bool {
-        guard let server = node.holders?.server ?? node.peers.server, server.hasRoom(link) else {
-            return false
-        }
+        guard let server = node.holders?.server ?? node.peers.server(of: link), server.hasRoom(link)
+        else { return false }
         let frame: [UInt8] = notice.encoded
         return server.send(link, frame.span)
     }

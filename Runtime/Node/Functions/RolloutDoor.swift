@@ -361,7 +361,9 @@ final class RolloutDoor: FunctionDeployments {
         var count: Int = min(Int(Cluster.Limits.pieceBytes), missing.count)
         // Only a cache node's checks wait behind the pieces.
         if let peers, !peers.isMember(node) {
-            let trip: UInt64 = peers.server?.shortestRoundTripNanos(to: node) ?? 0
+            let trip: UInt64 =
+                peers.server?.shortestRoundTripNanos(to: node)
+                ?? peers.siteServer?.shortestRoundTripNanos(to: node) ?? 0
             count = pacer.nextBytes(of: missing, for: node, roundTripNanos: trip, now: clock.now)
         }
         let piece = RolloutMessage.piece(

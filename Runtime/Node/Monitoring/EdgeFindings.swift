@@ -59,7 +59,7 @@ extension NodeLoop {
 
     /// Cache nodes are no members, so only this finding tells `upgrade finalize` about them.
     private var olderCaches: [HealthFinding] {
-        (peers.server?.links ?? []).compactMap { link in
+        [peers.server, peers.siteServer].flatMap { $0?.links ?? [] }.compactMap { link in
             guard !link.peer.holdsAll, link.protocolVersion < config.release.format else {
                 return nil
             }

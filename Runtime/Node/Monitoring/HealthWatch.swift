@@ -76,7 +76,8 @@ final class HealthWatch {
     /// The report for other members.
     var ownReport: HealthReport {
         var report: HealthReport = HealthReport()
-        let caches: [HealthFinding] = links.filter { !$0.peer.holdsAll }
+        let sites: [PeerLinkState] = node.peers.siteServer?.links ?? []
+        let caches: [HealthFinding] = (links + sites).filter { !$0.peer.holdsAll }
             .flatMap { node.notices.health(over: $0.id)?.findings ?? [] }
         report.findings = HealthWatch.ordered(ownFindings + caches)
         // First, because the other voters depend on this note, and a long report is cut off.

@@ -90,6 +90,8 @@ final class NodeLoop: Turn {
     private(set) lazy var backups = BackupDriver(on: self)
     /// Cache nodes that ask this one.
     private(set) lazy var guests = CacheDownstream(on: self)
+    /// The site listener, if it is on.
+    private(set) var sites: SiteService?
     /// There are some: looked at for each effect of the Core.
     var hasGuests = false
     /// What functions keep.
@@ -252,12 +254,17 @@ final class NodeLoop: Turn {
             } else {
                 peers.guests = guests
                 peers.tellOther = { [unowned self] in guests.send($0, to: $1) }
+                if let (host, port) = config.address(of: .site) {
+                    sites = try SiteService(on: self, host: host, port: port)
+                    peers.siteServer = sites?.server
+                }
                 try peers.open(on: loop, ownIdentity, key, config)
                 peers.belongs(to: catalog.clusterID, format: catalog.format)
             }
         } catch {
             // A loop closes only once all on it is closed; peers that did not open are.
             admin.close()
+            sites?.close()
             exporter?.close()
             signals?.close()
             throw error
@@ -648,6 +655,7 @@ final class NodeLoop: Turn {
         let contact: Lease = leaseGate().admitToContact(proof)
         shown.append(.contact(contact, isRenewing: earlyConsents.awaitsLease()))
         shown.append(.vouch(lease))
+        sites?.proved(contact)
         if hasGuests { guests.step(.did(.vouch(lease))) }
     }
 
@@ -705,6 +713,7 @@ final class NodeLoop: Turn {
         isCatalogBehind = false
         founder.record()
         deploys.catalog = catalog
+        sites?.catalogChanged(previous.changed, from: before)
         view.adopt(catalog)
         // Before any loop or caller hears of the era.
         life.learn(catalog.eras)
@@ -803,6 +812,7 @@ final class NodeLoop: Turn {
         probation.tick()
         if recorder.traffic.isDue(atNanos: now) { recorder.noteTraffic() }
         if hasGuests { guests.tick() }
+        sites?.tick(now: now)
         holders?.tick()
         joiner.tick()
         lifeTick()
@@ -898,6 +908,7 @@ final class NodeLoop: Turn {
         admin?.close()
         exporter?.close()
         peers.close()
+        sites?.close()
         holders?.close()
         handover.close()
         ticker?.close()

@@ -64,6 +64,7 @@ extension NodeLoop {
             let seconds: UInt64 = (key.limits.expiresMillis ?? 0) / 1_000
             expiries.append((tenant, key.name, seconds))
         }
+        metrics.listeners.sites.withLock { [figures = sites?.figures ?? []] in $0 = figures }
         metrics.listeners.keyExpiries.withLock { [expiries] in $0 = expiries }
         // In pages: the size, the resident part, and how much of that is backed by files (proc(5)).
         let pages = KernelFile.text("/proc/self/statm").split(separator: " ").compactMap { Int($0) }

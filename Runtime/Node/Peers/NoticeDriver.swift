@@ -67,7 +67,12 @@ final class NoticeDriver {
 
     /// Takes a peer's notice; one that cannot be read is ignored, like one that was lost.
     func received(_ frame: Span<UInt8>, over link: PeerLinkID) {
-        switch try? PeerNotice(decoding: frame) {
+        take(try? PeerNotice(decoding: frame), over: link)
+    }
+
+    /// Handles a notice; a site's must have passed `SiteRights`.
+    func take(_ notice: PeerNotice?, over link: PeerLinkID) {
+        switch notice {
         case .keyUses(let uses)?:
             let latest: UInt32 = latestMinute
             for (key, minute) in uses where minute <= latest {
@@ -129,10 +134,12 @@ final class NoticeDriver {
         var profile: NodeProfile = node.config.profile
         profile.hasBackupsOnDataDisk = disks.hasBackupsOnDataDisk.load(ordering: .relaxed)
         let links: [PeerLinkState] = server?.links ?? []
-        let ids: Set<PeerLinkID> = Set(links.map(\.id))
+        // Sites report, but receive none of these notices.
+        let reporting: [PeerLinkState] = links + (node.peers.siteServer?.links ?? [])
+        let ids: Set<PeerLinkID> = Set(reporting.map(\.id))
         informed.formIntersection(ids)
         profiles = profiles.filter { ids.contains($0.key) }
-        for link in links where !link.peer.holdsAll {
+        for link in reporting where !link.peer.holdsAll {
             profile.limitations.formUnion(profiles[link.id]?.limitations ?? [])
         }
         node.adminService.profiles = [profile] + profiles.values.sorted { $0.name < $1.name }
@@ -140,7 +147,7 @@ final class NoticeDriver {
         sentEdges = sentEdges.filter { ids.contains($0.key) }
         caches = caches.filter { ids.contains($0.key) }
         exchangePurges(over: links, server)
-        reports.round(over: links)
+        reports.round(over: reporting)
         // Again, because a report can arrive before the activation that it is about.
         passOn(relayedCaches)
         guard isFinalized, let server else { return }

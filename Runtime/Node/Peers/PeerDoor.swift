@@ -112,6 +112,8 @@ final class PeerDoor: PeerService {
 
     /// Cache nodes: no members, and unknown to the Core.
     var guests: CacheDownstream?
+    /// The site listener, if it is on.
+    var siteServer: PeerServer?
     /// Function versions for who is no member here: a cache node, or its holder.
     var tellOther: (RolloutMessage, NodeID) -> Void = { _, _ in }
 
@@ -242,6 +244,7 @@ final class PeerDoor: PeerService {
     /// Reads what has come; first thing of a turn.
     func serveReady() {
         server?.serveReady()
+        siteServer?.serveReady()
         members?.serveReady()
         for (node, hash) in members?.takeHashes() ?? [] {
             step(.received(from: node, .heldHash(hash)))
@@ -258,13 +261,17 @@ final class PeerDoor: PeerService {
             asides = []
         }
         server?.flush()
+        siteServer?.flush()
     }
 
-    func drain() { server?.drain() }
+    func drain() {
+        server?.drain()
+        siteServer?.drain()
+    }
 
     func close() {
         server?.close()
-        server = nil
+        (server, siteServer) = (nil, nil)
         members?.close()
         links = [:]
         nodes = [:]
@@ -331,14 +338,17 @@ final class PeerDoor: PeerService {
 
     /// Sends to a cache node; false without room, where a frame more would end the link.
     func say(_ frame: [UInt8], over link: PeerLinkID) -> Bool {
-        hasRoom(link) && server?.send(link, frame.span) ?? false
+        hasRoom(link) && server(of: link)?.send(link, frame.span) ?? false
     }
 
+    /// The listener that a cache node has connected to.
+    func server(of link: PeerLinkID) -> PeerServer? { link.isOfSite ? siteServer : server }
+
     /// Whether a cache node's link takes another frame.
-    func hasRoom(_ link: PeerLinkID) -> Bool { server?.hasRoom(link) ?? false }
+    func hasRoom(_ link: PeerLinkID) -> Bool { server(of: link)?.hasRoom(link) ?? false }
 
     /// Ends the link with a cache node.
-    func end(_ link: PeerLinkID) { server?.end(link) }
+    func end(_ link: PeerLinkID) { server(of: link)?.end(link) }
 
     // MARK: in
 

@@ -11,6 +11,7 @@ package final class ListenerMetrics: Sendable {
     package let expiries = Mutex<[String: Int64]>([:])
     /// When each API key expires, in seconds since 1970.
     package let keyExpiries = Mutex<[(tenant: String, key: String, seconds: UInt64)]>([])
+    package let sites: Mutex<[(site: String, nodesCount: Int, writesCount: UInt64)]> = Mutex([])
     package let certificatesFailed = Gauge()
     package let reloadFailed = Gauge()
     package let restartKeys = Gauge()
@@ -53,6 +54,16 @@ extension MetricsPage {
         for (tenant, key, seconds) in metrics.keyExpiries.withLock({ $0 }) {
             let labels = MetricsPage.label("tenant", tenant) + "," + MetricsPage.label("key", key)
             sample(.keyExpiry, labels: labels, "\(seconds)")
+        }
+        let sites: [(site: String, nodesCount: Int, writesCount: UInt64)] =
+            metrics.sites.withLock { $0 }
+        head(.siteNodes, "gauge")
+        for one in sites {
+            sample(.siteNodes, labels: MetricsPage.label("site", one.site), "\(one.nodesCount)")
+        }
+        head(.siteWrites, "counter")
+        for one in sites {
+            sample(.siteWrites, labels: MetricsPage.label("site", one.site), "\(one.writesCount)")
         }
         tls(all, metrics)
         gauge(.reloadFailed, metrics.reloadFailed)

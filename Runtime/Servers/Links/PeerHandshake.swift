@@ -27,6 +27,9 @@ extension PeerLink {
     ///
     /// - Returns: the bytes that it took; nil if more has to come.
     func step(_ bytes: Span<UInt8>, _ at: Int) throws(PeerEnd) -> Int? {
+        if phase == .greeting, let role: SiteRole = server.site {
+            return try takeSiteHello(bytes.extracting(at...), role)
+        }
         if phase == .greeting {
             let hello = try PeerHello.read(
                 bytes.extracting(at...),
@@ -109,7 +112,7 @@ extension PeerLink {
     }
 
     /// The dialer knows its peer, freshly: the acceptor's hello answers our random.
-    private func propose(to peer: PeerIdentity) {
+    func propose(to peer: PeerIdentity) {
         guard server.expects(peer, on: id) else { return fail(.nameUnknown) }
         if let refusal = server.identity.refusal(of: peer) {
             guard refusal == .cloned else { return fail(refusal) }
@@ -129,6 +132,7 @@ extension PeerLink {
     }
 
     private func take(_ kind: PeerFrameKind?, _ body: Span<UInt8>) throws(PeerEnd) {
+        if id.isOfSite, kind?.isPermittedFromSite != true { throw .malformed }
         switch kind {
         case .ready where phase == .waiting:
             ready(UInt32(truncatingIfNeeded: try PeerLink.number(body, bytes: 4)))

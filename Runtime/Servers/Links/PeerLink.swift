@@ -33,6 +33,9 @@ final class PeerLink {
     var exchange: PeerExchange?
     /// The hello that we have sent, until the peer's has come.
     var greeting: [UInt8] = []
+    /// The site key of this connection, and a site's handshake until the answer has come.
+    var siteSecret: SiteSecret?
+    var siteHandshake: SiteHandshake?
     var phase = Phase.greeting
     var peer: PeerIdentity?
     var seals = PeerSeals()
@@ -98,7 +101,11 @@ final class PeerLink {
         heard = server.now
         deadline = server.after(server.options.handshakeMilliseconds)
         begin()
-        greet(under: secret, answering: nil)
+        if case .site(let own)? = server.site {
+            greet(asSite: own)
+        } else {
+            greet(under: secret, answering: nil)
+        }
     }
 
     var isLinked: Bool { phase == .linked && fate == nil }

@@ -30,6 +30,8 @@ public final class PeerServer {
     /// Whether packets also go over TCP while UDP is not known to work.
     public var backsUpDatagrams: Bool = false
 
+    /// Unless this is nil, every connection uses a site key, and `keys` has no effect.
+    var site: SiteRole?
     let loop: Loop
     let service: any PeerService
     let options: PeerOptions
@@ -73,7 +75,8 @@ public final class PeerServer {
         identity: PeerIdentity,
         keys: PeerKeys,
         service: any PeerService,
-        options: PeerOptions = PeerOptions()
+        options: PeerOptions = PeerOptions(),
+        site: SiteRole? = nil
     ) throws(LoopError) {
         self.loop = loop
         self.identity = identity
@@ -81,7 +84,11 @@ public final class PeerServer {
         self.service = service
         self.options = options
         now = loop.clock.nanoseconds() / 1_000_000
-        pairs = PeerPairs(own: identity.node)
+        self.site = site
+        if site?.isUpstream == true { lastID = PeerLinkID.firstOfSites }
+        // The upstream node changes a site's ID, so it decides whichever ID is lower.
+        let rank: NodeID? = site.map { NodeID(raw: $0.isUpstream ? 0 : .max) }
+        pairs = PeerPairs(own: rank ?? identity.node)
         jitter = SplitMix(seed: options.seed ^ identity.node.raw)
         guard options.sweepMilliseconds > 0 else { return }
         timer = try Timer(
@@ -100,6 +107,7 @@ public final class PeerServer {
     public func listen(host: String, port: Int) throws(LoopError) {
         precondition(listener == nil, "a node has one peer port")
         let listener = try Listener(on: loop, host: host, port: port, owner: self)
+        guard site == nil else { return self.listener = listener }
         do {
             datagrams = try Datagrams(on: loop, host: host, port: listener.port, owner: self)
         } catch {

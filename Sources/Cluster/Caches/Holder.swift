@@ -25,6 +25,10 @@ public enum HolderEvent: Equatable, Sendable {
     /// A cache node has connected; the array holds all of this node's replicated settings, to be
     /// sent to the cache node.
     case linked(CacheLink, [Register])
+    /// A node of a site has connected; the array holds what `SiteSettings` offers to it.
+    case linkedSite(CacheLink, [Register], SiteTenants)
+    /// `SiteSettings` offers these changed settings to a site.
+    case offered(CacheLink, [Register])
     /// The connection has closed.
     case unlinked(CacheLink)
     /// The connection's buffer has become full (true), or has room again (false).
@@ -81,6 +85,8 @@ public enum HolderEffect: Equatable, Sendable {
 public struct Holder: Sendable {
     private struct Guest {
         let link: CacheLink
+        /// Nil for a cache node that has the cluster key.
+        let site: SiteTenants?
         /// The number of change notifications for this cache node so far, including those dropped
         /// instead of sent.
         var count: UInt64 = 0
@@ -149,7 +155,11 @@ public struct Holder: Sendable {
     ) {
         defer { beforeNanos = now.bootNanos }
         switch event {
-        case .linked(let link, let registers): linked(link, registers, now, &effects)
+        case .linked(let link, let registers): linked(link, registers, site: nil, &effects)
+        case .linkedSite(let link, let registers, let site):
+            linked(link, registers, site: site, &effects)
+        case .offered(let link, let registers):
+            if let at = place(link) { queue(registers, at, &effects) }
         case .unlinked(let link): unlinked(link)
         case .filled(let link, let isFull):
             guard let at = place(link) else { return }
@@ -171,16 +181,18 @@ public struct Holder: Sendable {
     private mutating func linked(
         _ link: CacheLink,
         _ registers: [Register],
-        _ now: Instant,
+        site: SiteTenants?,
         _ effects: inout [HolderEffect]
     ) {
         for register in registers { notePurge(register) }
-        guard linksCount < Limits.guestsCount else { return effects.append(.end(link)) }
+        // Sites have places of their own, so that they cannot lock other cache nodes out.
+        let alike: Int = guests.count { $0 != nil && ($0?.site == nil) == (site == nil) }
+        guard alike < Limits.guestsCount else { return effects.append(.end(link)) }
         var notes = interest.take() ?? Interest(linesCount: bounds.interestLinesCount)
         let tables = linksCount / Limits.interestLinksCount + 1
         while notes.linesCount < tables * bounds.interestLinesCount { notes.grow() }
         interest = notes
-        var guest = Guest(link: link)
+        var guest = Guest(link: link, site: site)
         guest.owed = registers.filter { !$0.isSiteKey }
         let at = guests.firstIndex { $0 == nil } ?? guests.count
         if at == guests.count { guests.append(guest) } else { guests[at] = guest }
@@ -435,6 +447,9 @@ public struct Holder: Sendable {
             let key = change.markKey(n)
             let isForAll = interest.isForAll(key.person, now: now.bootNanos, links: &links)
             for at in isForAll ? Array(guests.indices) : links {
+                // A subscription can outlive its connection, or match another tenant's recipient.
+                guard at < guests.count, guests[at]?.site?.contains(key.person.tenant) != false
+                else { continue }
                 items[at, default: []].append(KeyedMark(key: key, mark: change.mark(n)))
             }
         }
@@ -456,17 +471,24 @@ public struct Holder: Sendable {
     /// up to date.
     private mutating func tell(_ register: Register, _ effects: inout [HolderEffect]) {
         if bugs.has(.registersOvertaken) { return late.append(register) }
-        for at in guests.indices {
-            guard let guest = guests[at] else { continue }
-            if guest.owed == nil { guests[at]?.owed = [] }
-            guests[at]?.owed?.append(register)
-            guests[at]?.laterCount += 1
-            if !guest.isHeld {
-                feed(at, &effects)
-            } else if guest.laterCount == Limits.owedRegistersCount {
-                // The cache node has stopped reading. It gets all settings when it reconnects.
-                effects.append(.end(guest.link))
-            }
+        for at in guests.indices where guests[at]?.site == nil { queue([register], at, &effects) }
+    }
+
+    private mutating func queue(
+        _ registers: [Register],
+        _ at: Int,
+        _ effects: inout [HolderEffect]
+    ) {
+        guard let guest = guests[at] else { return }
+        if guest.owed == nil { guests[at]?.owed = [] }
+        guests[at]?.owed?.append(contentsOf: registers)
+        guests[at]?.laterCount += registers.count
+        let later: Range<Int> = guest.laterCount..<guest.laterCount + registers.count
+        if !guest.isHeld {
+            feed(at, &effects)
+        } else if later.contains(Limits.owedRegistersCount) {
+            // The cache node has stopped reading. It gets all settings when it reconnects.
+            effects.append(.end(guest.link))
         }
     }
 

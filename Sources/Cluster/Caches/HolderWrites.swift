@@ -7,6 +7,9 @@
 import Suppression
 
 extension Holder {
+    /// The connection that the effect `write` with this number came from.
+    public func link(ofWrite number: UInt64) -> CacheLink? { handed[number]?.link }
+
     mutating func hand(
         _ write: HandedWrite,
         isAgain: Bool,

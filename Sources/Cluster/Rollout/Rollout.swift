@@ -112,6 +112,9 @@ public struct Rollout: Sendable {
         return told
     }
 
+    /// The function of an artifact that this node has.
+    public func function(of digest: ArtifactDigest) -> String? { artifacts[digest]?.name }
+
     /// What serves of a function.
     public func runs(_ name: String) -> RunningVersion? { running[name] }
 

@@ -38,7 +38,7 @@ struct Serve: ParsableCommand {
     var directory: String?
     @Option(
         name: .long,
-        help: "Public HTTP port; the other listeners use the next eight ports. (default: 8100)"
+        help: "Public HTTP port; the other listeners use the next nine ports. (default: 8100)"
     )
     var basePort: String?
     @Option(name: .long, help: "IP address that the listeners bind. (default: 127.0.0.1)")
@@ -63,6 +63,11 @@ struct Serve: ParsableCommand {
         help: "IP address of the peer listener, or off. (default: same as --listen)"
     )
     var peerListen: String?
+    @Option(
+        name: .long,
+        help: "IP address of the listener for cache nodes with a site key. (default: off)"
+    )
+    var siteListen: String?
     @Option(
         name: .long,
         help: "IP address of a listener for metrics and health checks. (default: off)"
@@ -346,7 +351,7 @@ struct Serve: ParsableCommand {
             (.acmeListen, acmeListen), (.acmeFolder, acmeDir), (.tlsCert, tlsCert),
             (.tlsKey, tlsKey), (.tlsListeners, tlsListeners), (.tlsClientCA, tlsClientCA),
             (.tlsClientAuth, tlsClientAuth), (.tlsMinVersion, tlsMinVersion),
-            (.adminMetricsAuth, adminMetricsAuth),
+            (.adminMetricsAuth, adminMetricsAuth), (.siteListen, siteListen),
         ]
         return Dictionary(
             uniqueKeysWithValues: given.compactMap { key, value in value.map { (key, $0) } }

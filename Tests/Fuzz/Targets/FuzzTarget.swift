@@ -42,11 +42,12 @@ struct FuzzTarget: Sendable, CustomStringConvertible {
         FuzzTarget(name: "log", finding: FuzzLog.finding),
         FuzzTarget(name: "cache", finding: FuzzCache.messages),
         FuzzTarget(name: "state", finding: FuzzState.finding),
+        FuzzTarget(name: "site", finding: FuzzSite.finding),
     ]
 
     /// What members of the cluster say: full of numbers that are counted on from.
     static let ofPeers = all.filter {
-        ["peer", "register", "member", "cache", "state"].contains($0.name)
+        ["peer", "register", "member", "cache", "state", "site"].contains($0.name)
     }
 }
 
