@@ -23,6 +23,8 @@ region: local
 data: quell-data
 # Key that all nodes share, created by `quell init`. It decrypts the secrets in the data directory.
 cluster_key: keys/cluster.key
+# Key from `quell site-key add`, which a cache node uses instead of cluster_key. Default: none.
+# site_key: site.key
 # First admin key, read only when the cluster is created. Default: admin.key next to cluster_key.
 # admin_key_file: keys/admin.key
 
@@ -63,6 +65,8 @@ acme_listen: "off"
 # postfix_listen: 127.0.0.1
 # IP address of the LMTP listener for inbound mail. Default: disabled.
 # lmtp_listen: 127.0.0.1
+# IP address on which a voter or replica accepts cache nodes with a site key. Default: disabled.
+# site_listen: 0.0.0.0
 # IP address of the milter, which checks outgoing mail and adds its links. Default: disabled.
 # milter_listen: 127.0.0.1
 # How the milter chooses a message's stream and topic. The first rule that matches applies.
@@ -83,6 +87,7 @@ base_port: 8100
 # lmtp_port: 8106        # + 6: LMTP, if lmtp_listen is set
 # metrics_port: 8107     # + 7: metrics and health checks, if metrics_listen is set
 # milter_port: 8108      # + 8: milter, if milter_listen is set
+# site_port: 8109        # + 9: sites, if site_listen is set
 # acme_port: 80          # ACME challenges, if acme_listen is set; base_port does not move it
 
 # --- TLS -----------------------------------------------------------------------------------------

@@ -466,6 +466,10 @@ package final class AdminService: HTTPService {
         guard let text else {
             throw Refused(.unauthorized, "Send `Authorization: Bearer ADMIN_KEY` (file admin.key).")
         }
+        if config.isSite, AdminKey(text: text.span) != nil {
+            let detail: String = "A node with a site key accepts no admin key. Use a full node."
+            throw Refused(.unavailable, detail, code: .cacheNode)
+        }
         if catalog.registers.isEmpty {
             let percent = monitor.joining.progress.map { " (\($0.percent) % of the writes)" } ?? ""
             throw Refused(

@@ -16,6 +16,7 @@ import FunctionHost
 import FunctionKit
 package import NodeAPI
 import NodeCatalog
+import NodeConfig
 import NodeShared
 package import Servers
 import Suppression
@@ -49,6 +50,7 @@ package final class FunctionService {
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         let name = place.name
+        if worker.config.isSite { try requireRunnableAtSite(name, asker, head, bytes) }
         var caller: FunctionCaller? = asker.map {
             let erases: Bool = $0.key.scopes.contains(.suppress)
             return FunctionCaller(
@@ -77,6 +79,34 @@ package final class FunctionService {
             return .answered
         }
         return try direct(call, at: place, by: caller, head, bytes, exchange, into: &answer)
+    }
+
+    /// A site has no function secrets, and may lack tenants with their API keys and functions.
+    private func requireRunnableAtSite(
+        _ name: [UInt8],
+        _ asker: RecognisedKey?,
+        _ head: borrowing RequestHead,
+        _ bytes: Span<UInt8>
+    ) throws(Refused) {
+        if functions.grants(name).contains(where: { !$0.secrets.isEmpty }) {
+            throw .atSite("run a function that has secrets")
+        }
+        guard let asker else {
+            let proofs: [CallerProof] = functions.proofs(name)
+            if proofs.contains(where: { $0.secret != nil }) { throw .atSite("verify a signature") }
+            if let text = keyText(proofs, head, bytes), worker.catalog.siteMayLack(key: text.span) {
+                throw .atSite("verify this API key")
+            }
+            return
+        }
+        let credential: FunctionGrant.Credential = .init(
+            tenant: asker.tenant.id,
+            kind: .key,
+            name: asker.key.name
+        )
+        if worker.isLimitedSite, grant(of: name)?.credential == credential {
+            throw .atSite("store the events of other tenants")
+        }
     }
 
     private func direct(
@@ -122,6 +152,7 @@ package final class FunctionService {
                 outcome: outcome(of: name, by: asker, atMillis: request.nowMillis)
             ) {
             case .unknown:
+                if worker.isLimitedSite { throw Refused.atSite("run other tenants' functions") }
                 throw Refused(.notFound, "No such function; `quell fn list` shows them.")
             case .methods(let methods):
                 answer.methodNotAllowed(allowed(methods))

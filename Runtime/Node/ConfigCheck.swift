@@ -57,7 +57,8 @@ extension Node {
         let key: String = config.clusterKeyFile
         // systemd and Kubernetes give the key to the node alone.
         if unsafe access(key, R_OK) != 0 {
-            warnings.append("\(KeyFile.spoken(key)): the cluster key is missing or not readable")
+            let kind: String = config.isSite ? "site" : "cluster"
+            warnings.append("\(KeyFile.spoken(key)): the \(kind) key is missing or not readable")
         } else if key != "/dev/stdin" {
             do { _ = try Keys.clusterKeys(config) } catch {
                 guard case .configuration(let line) = error else { throw ConfigError("\(error)") }

@@ -13,11 +13,23 @@ enum Keys {
     /// Reads the cluster key, or says how to make one.
     static func clusterKeys(_ config: Config) throws(NodeFailure) -> ClusterKeyFile {
         let path = config.clusterKeyFile
+        if config.isSite {
+            guard let site = KeyFile.read(path).flatMap({ SiteKeyFile(text: $0) }) else {
+                throw .configuration(
+                    "\(KeyFile.spoken(path)): no readable site key; store the output of "
+                        + "`quell site-key add NAME` there"
+                )
+            }
+            return ClusterKeyFile(site: site)
+        }
         guard let bytes = KeyFile.read(path) else {
             throw .configuration(
                 "\(KeyFile.spoken(path)): no cluster key; run `quell init D` and pass "
                     + "--cluster-key D/cluster.key"
             )
+        }
+        guard SiteKeyFile(text: bytes) == nil else {
+            throw .configuration("\(KeyFile.spoken(path)): is a site key; pass it as --site-key")
         }
         guard let key = ClusterKeyFile(text: bytes) else {
             throw .configuration("\(KeyFile.spoken(path)): no cluster key; expected 64 hex digits")

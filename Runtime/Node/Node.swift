@@ -69,7 +69,7 @@ struct NodeParts {
         self.live = live
         self.metrics = metrics
         log = live.log
-        var signatories = Signatories()
+        var signatories = Signatories(trustsUpstream: config.isSite)
         refused = signatories.keep(identity.registers.map(\.unfiled)) { $0.isWhollySigned }
         _ = signatories.takeChanged()  // the first catalog is built from all of them
         self.signatories = signatories
@@ -272,7 +272,8 @@ public enum Node {
             // Of a backup that was cut off by the end of this node.
             try BackupRun.remove(BackupRun.proofPath(config.dataDirectory))
             try BackupRun.remove(BackupRun.proofPath(config.dataDirectory, isInterim: true))
-            if config.isCache, !opened.isJoining || opened.marksCount > 0 {
+            let hasSecrets: Bool = config.isSite && !opened.registers.isEmpty
+            if config.isCache, !opened.isJoining || opened.marksCount > 0 || hasSecrets {
                 throw NodeFailure.configuration(
                     "\(config.dataDirectory): contains the data of a full node; give a cache node "
                         + "a directory of its own"

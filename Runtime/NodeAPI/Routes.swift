@@ -99,6 +99,14 @@ package enum PublicRoute: RouteTable {
     case counts, events, observe, observations
     case functionMethods, function, live, ready, openAPI
 
+    /// What a cache node may serve or refuse after authorization, but a site never can.
+    package var needsClusterKey: Bool {
+        switch self {
+        case .manage, .manageLink, .imports, .allChanges, .proof: true
+        default: false
+        }
+    }
+
     package static let all = allCases
 
     package var row: Route {

@@ -303,6 +303,8 @@ package final class Catalog: Sendable {
     package let backupMillis: UInt64?
     /// The site keys by their IDs; only full nodes have them.
     package let siteKeys: [UInt32: KnownSiteKey]
+    /// On a site that has received its settings: the tenants that its key covers.
+    package let siteTenants: SiteTenants?
 
     /// Builds from registers.
     ///
@@ -330,6 +332,10 @@ package final class Catalog: Sendable {
         let secret = opened ?? clusterKeys.secret
         var builder = CatalogBuilder(eras: Eras(shared))
         builder.signers = signatories.roster?.admins
+        builder.isSite = signatories.trustsUpstream
+        let site: SiteProfile? =
+            builder.isSite ? believed[SiteProfile.name].flatMap { SiteProfile($0) } : nil
+        siteTenants = site?.tenants
         for register in shared { builder.sort(register) }
         if let secret {
             builder.build(secret)
@@ -392,7 +398,7 @@ package final class Catalog: Sendable {
         receiptKeys = builder.receiptKeys
         notary = builder.receiptKeys.compactMap(\.notary).last
         ledgerHead = builder.ledgerHead
-        clusterID = builder.clusterID
+        clusterID = site?.clusterID ?? builder.clusterID
         sharedSecrets = builder.sharedSecrets
         deployers = builder.deployers
         functionGrants = builder.functionGrants
@@ -457,9 +463,9 @@ package final class Catalog: Sendable {
     /// The tenant of this name, deleted or not.
     package func tenant(named name: [UInt8]) -> KnownTenant? { tenants(.named(name)).first }
 
-    /// The tenant that is not deleted, if there is exactly one.
+    /// The tenant that is not deleted, if the cluster is known to have exactly one.
     package var onlyTenant: KnownTenant? {
-        tenantsCount(.active) == 1 ? tenants(.active).first : nil
+        tenantsCount(.active) == 1 && siteTenants?.isLimited != true ? tenants(.active).first : nil
     }
 
     /// The tenants with a trait, ordered by ID.
@@ -523,6 +529,15 @@ package final class Catalog: Sendable {
         ApiKey(text: text).map { anyKey(principal: CatalogBuilder.prefix($0.hash)) == nil } ?? false
     }
 
+    /// On a site: whether a text may be a valid API key, of a tenant that this node lacks.
+    package func siteMayLack(key text: Span<UInt8>) -> Bool {
+        guard let siteTenants, let hash: [UInt8] = ApiKey(text: text)?.hash else { return false }
+        guard let known = anyKey(principal: CatalogBuilder.prefix(hash)) else {
+            return siteTenants.isLimited
+        }
+        return !known.isRevoked && tenant(known.tenant) == nil
+    }
+
     /// The key that a RESP connection presented at AUTH, if it may still be used.
     ///
     /// - Parameter principal: the leading 64 bits of its hash, as `CatalogBuilder.prefix` has them.
@@ -583,6 +598,8 @@ package final class Catalog: Sendable {
 /// Sorts registers by kind first, because topics need their streams and streams their tenants.
 package struct CatalogBuilder {
     let eras: Eras
+    /// A site has no cluster secret, and receives its keys decrypted.
+    var isSite: Bool = false
     var signers: [[UInt8]]?
     var linkSecrets: [KnownLinkSecret] = []
     var sleepingAdmins: [[UInt8]] = []
@@ -634,8 +651,9 @@ package struct CatalogBuilder {
     func part(_ registers: [Register], _ secret: ClusterSecret?) -> CatalogBuilder {
         var part = CatalogBuilder(eras: eras)
         part.linkSecrets = linkSecrets
+        part.isSite = isSite
         for register in registers { part.sort(register) }
-        if let secret { part.addByRank(secret) }
+        if secret != nil || isSite { part.addByRank(secret) }
         return part
     }
 
@@ -712,7 +730,7 @@ package struct CatalogBuilder {
         addByRank(secret)
     }
 
-    private mutating func addByRank(_ secret: ClusterSecret) {
+    private mutating func addByRank(_ secret: ClusterSecret?) {
         for (register, setting) in byRank.joined() {
             do { try add(register, setting, secret) } catch { reject(register) }
         }
@@ -721,7 +739,7 @@ package struct CatalogBuilder {
     private mutating func add(
         _ register: Register,
         _ setting: Setting,
-        _ secret: ClusterSecret
+        _ secret: ClusterSecret?
     ) throws(TokenError) {
         switch setting {
         case .tenant(let id, let name, let sealed, let creator):
@@ -730,7 +748,7 @@ package struct CatalogBuilder {
                 guard (try? Names.tenantID(name)) == id else { throw .malformed }
                 signedUp.insert(id)
             }
-            let opened = try secret.open(sealed, for: .pepper, register: register.name)
+            let opened = try secret?.open(sealed, for: .pepper, register: register.name) ?? sealed
             guard let pepper = Pepper(opened) else { throw .malformed }
             tenants[id] = TenantParts(
                 id: id,
@@ -759,6 +777,17 @@ package struct CatalogBuilder {
         case .topic(let tenant, let stream, let id, let name):
             tenants[tenant]?.addTopic(id, named: Array(name.utf8), to: stream)
         case .tokenKey(let tenant, let id, let createdSeconds, let sealed):
+            guard let secret else {
+                let key: TokenKey? = TokenKey(
+                    id: id,
+                    createdSeconds: createdSeconds,
+                    isRetired: register.final,
+                    siteParts: sealed,
+                    tenant: tenant
+                )
+                guard let key else { throw .malformed }
+                return tenants[tenant]?.ring.add(key) ?? ()
+            }
             let opened = try secret.open(sealed, for: .tokenMaster, register: register.name)
             guard let master = TokenMaster(opened) else { throw .malformed }
             tenants[tenant]?.linkMasters[id] = master
@@ -775,7 +804,7 @@ package struct CatalogBuilder {
                 )
             )
         case .secret(let tenant, let name, let sealed):
-            guard !sealed.isEmpty else { return }
+            guard !sealed.isEmpty, let secret else { return }
             let opened = try secret.open(sealed, for: .functionSecret, register: register.name)
             if tenant == .everybody {
                 sharedSecrets[name] = opened

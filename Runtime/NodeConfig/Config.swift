@@ -65,8 +65,10 @@ public struct Config: Sendable {
     public var voters: [String]
     /// Peers to dial.
     public var join: [PeerAddress]
-    /// Path of the cluster key; nil: beside the data directory's own.
+    /// Path of the cluster key, or on a site that of its site key.
     public var clusterKeyFile: String
+    /// Whether this is a cache node with a site key.
+    public var isSite: Bool
     /// Path of the admin key, read at bootstrap only.
     public var adminKeyFile: String
     /// Keeps no marks: a guest of those that do.
@@ -271,8 +273,10 @@ public struct Config: Sendable {
         join = try reader.addresses(.join)
         // The first node of a cluster that has grown may list the others.
         if needsPermit, voters.count == 1, !join.isEmpty { bootstrap = false }
+        // The systemd unit and the container image set `cluster_key` on every node.
+        isSite = reader.path(.siteKey) != nil
         clusterKeyFile = absolute(
-            KeyFile.path(reader.text(.clusterKey, default: "keys/cluster.key"))
+            KeyFile.path(reader.text(isSite ? .siteKey : .clusterKey, default: "keys/cluster.key"))
         )
         let beside = (clusterKeyFile as NSString).deletingLastPathComponent
         adminKeyFile = absolute(
@@ -457,6 +461,18 @@ public struct Config: Sendable {
                 "\(reader.place([.advertise, .peerListen].first(where: reader.isSet) ?? .listen)): "
                     + "other nodes cannot reach this node at \(advertiseHost); set advertise to "
                     + "its address or host name"
+            )
+        }
+        if isSite, !isCache {
+            throw ConfigError(
+                "\(reader.place(.siteKey)): only a cache node can use a site key; set storage_mode "
+                    + "to `cache`, or give this node the cluster key"
+            )
+        }
+        if isSite, lmtpHost != nil {
+            throw ConfigError(
+                "\(reader.place(.lmtpListen)): a node with a site key cannot store bounces from "
+                    + "mail; deliver that mail to a voter or replica"
             )
         }
         if isCache, bootstrap {

@@ -76,6 +76,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case voters = "voters"
     /// The file with the cluster key.
     case clusterKey = "cluster_key"
+    /// The file with a site key, which a cache node uses in place of the cluster key.
+    case siteKey = "site_key"
     /// The file with the admin key, needed at bootstrap only.
     case adminKeyFile = "admin_key_file"
     /// A full copy, or verdicts only.

@@ -80,6 +80,7 @@ package struct RecordRoutes {
         if subject.rule != nil, !DomainRules.reasons.contains(mark.reason) {
             throw Refused(.badRequest, "A domain rule's `reason` is manual, legal or unsubscribe.")
         }
+        if mark.reason == .erasure { try worker.refuseAtSite("erase a recipient") }
         let until = try mark.reason.end(of: body, nowMillis: worker.now().wallMillis)
         let stamp = try stamp(call, body, tenant, asker.key)
         let ref = try worker.ref(body)

@@ -90,8 +90,11 @@ public struct Signatories: Sendable {
     /// `takeChanged`.
     private var changed: Set<[UInt8]> = []
 
+    /// Whether settings count without a signature, as on a site, whose upstream nodes check them.
+    public let trustsUpstream: Bool
+
     /// Creates the initial state, before any setting or admin key is known.
-    public init() {}
+    public init(trustsUpstream: Bool = false) { self.trustsUpstream = trustsUpstream }
 
     /// The key that signed the cluster's secret; nil until that setting has arrived.
     public var founder: [UInt8]? { secret?.author }
@@ -170,6 +173,7 @@ public struct Signatories: Sendable {
         if case .voters(let set) = setting, set.generation != register.generation {
             return .malformed
         }
+        if trustsUpstream { return nil }
         if register.author.isEmpty, register.signature.isEmpty {
             if setting.isOfVoters(register), register.patron.isEmpty { return nil }
             guard register.isChartered(by: { _ in true }) else { return .unsigned }
@@ -257,7 +261,7 @@ public struct Signatories: Sendable {
             removePurgedSettings()
             taken.removeAll { kept[$0.name] == nil }
         }
-        if before == nil || taken.contains(where: \.isOfFounding) {
+        if before == nil && !trustsUpstream || taken.contains(where: \.isOfFounding) {
             believeAnew(after: taken, replacing: before)
         } else {
             for register in taken { believe(register.name) }
@@ -272,7 +276,7 @@ public struct Signatories: Sendable {
     ///
     /// `isSigned` is called only for settings that are not stored already.
     package func replaced(by registers: [Register], isSigned: (Register) -> Bool) -> Signatories {
-        var next: Signatories = Signatories()
+        var next: Signatories = Signatories(trustsUpstream: trustsUpstream)
         let founding: [Register] = secret.map { [$0] } ?? []
         _ = next.keep(founding + registers) { kept[$0.name]?[$0.patron] == $0 || isSigned($0) }
         next.changed.formUnion(changed.union(believed.keys))

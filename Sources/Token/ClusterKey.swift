@@ -20,7 +20,7 @@ public struct ClusterKey: Sendable {
     /// A fresh key.
     public static func random() -> ClusterKey { ClusterKey(bytes: randomBytes(32)) }
 
-    private init(bytes: [UInt8]) { self.bytes = bytes }
+    init(bytes: [UInt8]) { self.bytes = bytes }
 
     /// Reads the file's text: 64 hexadecimal digits, blanks around them allowed; nil for anything
     /// else.

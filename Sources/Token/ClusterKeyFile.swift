@@ -8,6 +8,14 @@
 public struct ClusterKeyFile: Sendable {
     /// The oldest first; never empty.
     public let keys: [ClusterKey]
+    /// On a site: its key, which it has in place of the cluster's.
+    public private(set) var site: SiteKeyFile?
+
+    /// A site's stand-in, whose one key protects only the node's own code cache and sessions.
+    public init(site: SiteKeyFile) {
+        keys = [ClusterKey(bytes: SealingKey.bytes(site.preSharedKey, [], "quell-site-local-1"))]
+        self.site = site
+    }
 
     /// Reads the file's text; nil unless every line is a key.
     public init?(text: [UInt8]) {

@@ -62,7 +62,7 @@ import NodeConfig
                 name: "Key management",
                 subcommands: [
                     AdminKeyVerb.self, DeployerVerb.self, ClusterKeyVerb.self, LinkKeyVerb.self,
-                    LinkSecretVerb.self, RecoveryKeyVerb.self,
+                    LinkSecretVerb.self, RecoveryKeyVerb.self, SiteKeyVerb.self,
                 ]
             ),
             CommandGroup(

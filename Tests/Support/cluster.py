@@ -336,7 +336,7 @@ class Cluster:
 
     def __init__(self, directory, *flags, base=None, nodes=1, caches=0):
         self.dir = Path(directory)
-        self.base = base or free_block(nodes + caches)
+        self.base = base or free_block(nodes + caches + ("--site" in flags))
         self.children = {}
         self.node_pids = set()
         self.flags = ["--nodes", str(nodes), "--base-port", str(self.base), *flags]
@@ -376,7 +376,9 @@ class Cluster:
         every = [Node(self, entry) for entry in self.description["nodes"]]
         self.nodes = [node for node in every if node.entry.get("holds") != "cache"]
         self.caches = [node for node in every if node.entry.get("holds") == "cache"]
-        self.node_pids |= {node.pid for node in every}
+        entry = self.description.get("site")
+        self.site = Node(self, entry) if entry else None
+        self.node_pids |= {node.pid for node in [*every, self.site] if node}
 
     @property
     def node(self):

@@ -54,6 +54,7 @@ extension AdminService {
                 json.field("id", hexText(report.node.raw))
                 json.field("region", report.region)
                 json.field("zone", report.zone)
+                json.field("site", catalog.site(of: report.node)?.key.name)
                 json.field("state", state)
                 json.moment("lost", absent.map { now.wallMillis - min(now.wallMillis, $0) } ?? 0)
                 json.sortedNames("failing", report.functions.filter(\.value.isFailing).map(\.key))

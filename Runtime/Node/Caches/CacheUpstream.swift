@@ -19,6 +19,7 @@ import NodeConfig
 import NodeShared
 import Servers
 import Suppression
+import Token
 
 final class CacheUpstream: PeerService {
     /// The first version of the peer protocol whose nodes know what a cache node says.
@@ -67,7 +68,9 @@ final class CacheUpstream: PeerService {
     /// Yes leaves once all loops know of it.
     private var agreed: [Agreed] = []
     private var registers: [Register] = []
-    private var settings: UpstreamSettings = UpstreamSettings()
+    private var settings: UpstreamSettings
+    /// On a site: the tenants of the key that it has last connected with.
+    private var siteTenants: SiteTenants?
     /// The settings that each connection has sent; nil once one has sent all of them.
     private var firstParts: [CacheLink: [Register]]? = [:]
     private var firstSync: FirstSync?
@@ -84,6 +87,7 @@ final class CacheUpstream: PeerService {
         self.node = node
         outbox = try OutboxDriver(on: node)
         doors = node.doors
+        settings = UpstreamSettings(isSite: node.config.isSite)
         said = Array(repeating: [], count: node.doors.count)
         machine = Cache(bounds: node.config.cacheBounds)
         machine.acknowledgesLocally =
@@ -99,7 +103,8 @@ final class CacheUpstream: PeerService {
             identity: identity,
             keys: keys,
             service: self,
-            options: options
+            options: options,
+            site: node.keyDesk.file.site.map { SiteRole($0) }
         )
         self.server = server
         server.keepResolved(choice.likely)
@@ -116,6 +121,19 @@ final class CacheUpstream: PeerService {
 
     /// Links under these keys from now on.
     func accept(_ keys: PeerKeys) { server?.accept(keys) }
+
+    /// On a site: connects with the key in this text from now on, and keeps settings and outbox.
+    func takeSiteKey(_ text: [UInt8]) {
+        guard let file: SiteKeyFile = SiteKeyFile(text: text) else {
+            return node.log.warning(
+                "the site key file is not usable; the node keeps its current key",
+                ["help": "store the output of `quell site-key add` there"]
+            )
+        }
+        node.log.notice("the site key was read", ["key.id": hexText(file.id)])
+        failures = DialFailures()
+        server?.accept(SiteRole(file))
+    }
 
     /// Whether some holder is linked.
     var isLinked: Bool { !linked.isEmpty }
@@ -395,6 +413,8 @@ final class CacheUpstream: PeerService {
     }
 
     private func send(_ message: CacheMessage, over link: CacheLink) {
+        // After a change to a narrower key, such a question would close the connection again.
+        guard siteTenants?.coversRecipients(of: message) != false else { return }
         let id = PeerLinkID(link)
         guard let server, server.hasRoom(id) else { return dropped += 1 }
         buffer.removeAll(keepingCapacity: true)
@@ -468,6 +488,9 @@ final class CacheUpstream: PeerService {
             let message: CacheMessage = try CacheMessage(decoding: frame)
             if case .registers(_, let part, let isLast) = message {
                 let now: UInt64 = Clock.bootNanoseconds()
+                if node.config.isSite, let site = part.lazy.compactMap({ SiteProfile($0) }).first {
+                    siteTenants = site.tenants.isLimited ? site.tenants : nil
+                }
                 settings.received(part, isLast: isLast, over: CacheLink(raw: link.raw), now: now)
             }
             take(message, over: CacheLink(raw: link.raw))
@@ -565,11 +588,21 @@ final class CacheUpstream: PeerService {
     func stranger(from address: [UInt8], _ why: PeerEnd) {}
 
     func failed(address: [UInt8], _ why: PeerEnd) {
-        guard let facts = failures.news(address, why, isAlone: !isLinked) else { return }
+        guard
+            let facts = failures.news(address, why, isAlone: !isLinked, isSite: node.config.isSite)
+        else { return }
         node.log.notice("no connection to an upstream node", facts)
     }
 }
 
 extension PeerLinkID {
     fileprivate init(_ link: CacheLink) { self.init(raw: link.raw) }
+}
+
+extension SiteRole {
+    fileprivate init(_ file: SiteKeyFile) {
+        self = .site(
+            SiteSecret(id: file.id, preSharedKey: file.preSharedKey, staticKey: file.publicKey)
+        )
+    }
 }

@@ -48,6 +48,7 @@ extension NodeLoop {
     private func adoptKeyFile() {
         guard let text = keyDesk.watched.bytes, text != keyDesk.text else { return }
         keyDesk.text = text
+        if config.isSite { return holders?.takeSiteKey(text) ?? () }
         let file = ClusterKeyFile(text: text)
         if keyDesk.unconfirmed.take() != nil { acceptPeerKeys() }
         guard file?.keys.map(\.id) != keyDesk.file.keys.map(\.id) else { return }

@@ -10,17 +10,27 @@ struct DialFailures {
     private var told: Set<[String: String]> = []
 
     /// What the log should hear of a dial that failed; nil for nothing.
-    mutating func news(_ address: [UInt8], _ why: PeerEnd, isAlone: Bool) -> [String: String]? {
+    mutating func news(
+        _ address: [UInt8],
+        _ why: PeerEnd,
+        isAlone: Bool,
+        isSite: Bool = false
+    ) -> [String: String]? {
         let help: String
         switch why {
         case .nameUnknown: help = "the host name does not resolve"
+        case .garbage where isSite: help = "not a Quell site port, which is the base port + 9"
         case .garbage: help = "not a Quell peer port, which is the base port + 3"
         case .wrongKey, .forged, .otherCluster: help = "another cluster, or another cluster key"
         case .malformed, .cloned, .otherProtocol, .farewell(.cloned), .farewell(.evicted):
             help = "see that node's log"
         case .failed, .peerClosed, .handshakeTime:
             guard isAlone else { return nil }
-            help = "it is down, this is not its peer port, or it has another cluster key"
+            help =
+                isSite
+                ? "it is down, this is not its site port, it has had no lease since its start, "
+                    + "or the site key was revoked; see `quell site-key list`"
+                : "it is down, this is not its peer port, or it has another cluster key"
         default: return nil
         }
         let facts = [

@@ -60,7 +60,8 @@ extension PublicService {
         let isToken = LinkToken.tenant(of: last) != nil || !MangledLink.candidates(last).isEmpty
         // Another system's token can have the length of Quell's.
         if isToken, let place, worker.functions.callerTenant(place.name) != nil,
-            worker.opened(last.indices.map { last[$0] }) == nil
+            case let token = last.indices.map({ last[$0] }), worker.opened(token) == nil,
+            !worker.siteLacksKey(ofLink: token)
         {
             return nil
         }
@@ -87,6 +88,7 @@ extension PublicService {
                 "This node has not received every function yet; try another node."
             )
         }
+        if worker.isLimitedSite { throw .atSite("tell whether another tenant has this path") }
         throw .noPath
     }
 

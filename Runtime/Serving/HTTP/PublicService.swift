@@ -412,6 +412,7 @@ final class PublicService: HTTPService {
     ) throws(Refused) -> (PublicRoute, RecognisedKey?) {
         let path = bytes.extracting(head.path.range)
         let route = try route(head, bytes)
+        if route.needsClusterKey { try worker.refuseAtSite("serve this route") }
         var asker: RecognisedKey?
         switch route.row.access {
         case .anybody, .link: break
@@ -533,6 +534,7 @@ final class PublicService: HTTPService {
             let key = worker.catalog.key(hash: presented.hash),
             let tenant = worker.catalog.tenant(key.tenant), !tenant.isDeleted
         else {
+            if worker.catalog.siteMayLack(key: text.span) { throw .atSite("verify this API key") }
             let detail: String = "This API key is unknown or revoked."
             let mayBeNew: Bool = worker.catalog.isUnknownKey(text.span)
             throw mayBeNew ? Refused(.unauthorized, detail) : .badKey(detail)

@@ -41,6 +41,10 @@ package struct OptOutRoute {
     ) -> Disposition {
         guard let (tenant, claims) = worker.opened(token) else {
             if worker.refusesUnknownLink(into: &answer) { return .answered }
+            if worker.siteLacksKey(ofLink: token) {
+                answer.refuse(.atSite("read this link"))
+                return .answered
+            }
             worker.metrics.badTokens.add()
             // Only what does not open is counted against its sender, never a valid token.
             guard worker.withinBudget(exchange) else {
@@ -105,6 +109,10 @@ package struct OptOutRoute {
         case .confirm(let all):
             outcome = all ? .confirmedAll : .confirmed
             if all { own.append(.suppress(.tenant, .unsubscribe)) }
+        case .undo where worker.config.isSite:
+            let page: Response = tryAgain(call, tenant)
+            page.write(body: page.body, durability: nil, isRetried: true, into: &answer)
+            return .answered
         case .undo(let token):
             return undo(call, token, described, tenant, exchange, into: &answer)
         // A form from before the stream became essential.

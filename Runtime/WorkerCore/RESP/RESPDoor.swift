@@ -80,6 +80,7 @@ package final class RESPCommands: RESPService {
 
     package func mayLack(key: Span<UInt8>) -> Bool {
         worker.missingSettings != nil || !worker.isInContact && worker.catalog.isUnknownKey(key)
+            || worker.catalog.siteMayLack(key: key)
     }
 
     package func showsCounts(to principal: UInt64) -> Bool {

@@ -9,6 +9,9 @@
 //
 // A cut-off or evicted upstream node may have the lost settings too. If it has missed a
 // `quell recover accept`, it keeps no setting alive until it has that acceptance or a new lease.
+//
+// A site also drops the settings that retiring an admin key has withdrawn. So it ignores an
+// upstream node whose lease is far older than another's, which may be cut off and unaware of that.
 
 package import Suppression
 
@@ -36,8 +39,10 @@ package struct UpstreamSettings: Sendable {
     /// The time of the lease with which `unconfirmed` was last compared.
     private var reviewedNanos: UInt64 = 0
 
+    private let isSite: Bool
+
     /// Starts without settings.
-    package init() {}
+    package init(isSite: Bool = false) { self.isSite = isSite }
 
     /// The settings that are not lost, possibly in several versions.
     package var remaining: [Register] {
@@ -90,9 +95,13 @@ package struct UpstreamSettings: Sendable {
         now: UInt64
     ) -> (regained: [Register], lost: [Register]) {
         var regained: [Register] = []
-        for (link, upstream) in upstreams where upstream.isIgnored || upstream.behindNanos != nil {
+        let newestNanos: UInt64 = isSite ? cache.asOfNanos ?? 0 : 0
+        for (link, upstream) in upstreams
+        where isSite || upstream.isIgnored || upstream.behindNanos != nil {
             let leaseNanos: UInt64 = cache.links.first { $0.link == link }?.asOfNanos ?? 0
-            let isIgnored: Bool = upstream.behindNanos.map { leaseNanos <= $0 } ?? false
+            let isIgnored: Bool =
+                upstream.behindNanos.map { leaseNanos <= $0 } ?? false
+                || newestNanos > leaseNanos + Limits.contactNanos
             guard isIgnored != upstream.isIgnored else { continue }
             upstreams[link]?.isIgnored = isIgnored
             for (slot, register) in upstream.settings {

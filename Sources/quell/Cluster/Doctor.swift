@@ -108,7 +108,7 @@ enum MachineCheck {
             found = [stopped] + found.filter { $0.kind != .good }
         }
         let folder = (config.clusterKeyFile as NSString).deletingLastPathComponent
-        found += keys(in: folder)
+        found += config.isSite ? siteKeys(config, in: folder) : keys(in: folder)
         found.append(disk(of: config))
         if !KernelClock.isKept {
             found.append(
@@ -118,6 +118,23 @@ enum MachineCheck {
         found += CertificateCheck.findings(config.linkBase)
         found += limits() + ExposureCheck.findings(of: config, at: path)
         return found
+    }
+
+    /// A site key protects the cluster only if the machine has none of the cluster's own keys.
+    private static func siteKeys(_ config: Config, in folder: String) -> [Finding] {
+        let path: String = config.clusterKeyFile
+        var found: [Finding] = []
+        var facts: stat = stat()
+        if unsafe stat(path, &facts) == 0, facts.st_mode & 0o077 != 0 {
+            found.append(.bad("\(path) can be read by others: chmod 600 \(path)"))
+        }
+        for name in ["cluster.key", "admin.key", "deployer.key", "recovery.key"] {
+            for other in ["\(folder)/\(name)", "\(folder)/keys/\(name)"]
+            where FileManager.default.fileExists(atPath: other) {
+                found.append(.warning("\(other) does not belong on a site: remove it"))
+            }
+        }
+        return found.isEmpty ? [.good("the site key is its owner's alone")] : found
     }
 
     /// A key that others can read is nobody's secret, and the recovery key belongs elsewhere.

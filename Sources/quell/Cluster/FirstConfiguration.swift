@@ -14,6 +14,7 @@ import Foundation
 import Glibc
 import Node
 import NodeConfig
+import Token
 
 struct FirstConfiguration: ParsableArguments {
     @Option(name: .long, help: "Name of this node. (default: the first voter, or n1)")
@@ -35,6 +36,11 @@ struct FirstConfiguration: ParsableArguments {
         help: "With --join: configure a cache node, which stores no full copy of the data."
     )
     var cache = false
+    @Option(
+        name: .long,
+        help: "With --join: configure a cache node with this file from `quell site-key add`."
+    )
+    var siteKey: String?
     @Option(
         name: .long,
         help: "Failure domain of this node, such as an availability zone. (default: z1)"
@@ -63,12 +69,13 @@ struct FirstConfiguration: ParsableArguments {
         let place = absolute(self.config ?? defaultPath)
         let folder = (place as NSString).deletingLastPathComponent
         let isPackage = folder == InstalledNode.folder
-        let keys = folder + "/keys"
+        // The node rereads a site key, so that cannot be among the files that only root can read.
+        let keys = siteKey == nil ? folder + "/keys" : folder + "/site.key"
         let settings = settings(
             own,
             hosts,
             directory: isPackage ? InstalledNode.dataDirectory : folder + "/quell-data",
-            clusterKey: keys + "/cluster.key"
+            keyFile: siteKey == nil ? keys + "/cluster.key" : keys
         )
         let config: Config
         do {
@@ -90,7 +97,11 @@ struct FirstConfiguration: ParsableArguments {
         do throws(ConfigError) { try files?.requireNoLostCluster() } catch {
             throw Failure(.configuration, error.description)
         }
-        try makeKeys(in: keys, founder: founder, own)
+        if let siteKey {
+            try copySiteKey(siteKey, to: keys, isPackage: isPackage)
+        } else {
+            try makeKeys(in: keys, founder: founder, own)
+        }
         do throws(ConfigError) { try files?.authorize(for: isPackage ? "quell" : nil) } catch {
             throw Failure(.configuration, error.description)
         }
@@ -179,16 +190,16 @@ struct FirstConfiguration: ParsableArguments {
         _ own: String,
         _ hosts: [(name: String, host: String)],
         directory: String,
-        clusterKey: String
+        keyFile: String
     ) -> [(ConfigKey, String)] {
         var settings: [(ConfigKey, String)] = [
             (.name, own), (.zone, zone ?? "z1"), (.dataDirectory, directory),
-            (.clusterKey, clusterKey),
+            (siteKey == nil ? .clusterKey : .siteKey, keyFile),
         ]
         var others = hosts.filter { $0.name != own }.map(\.host)
         if let join {
             others = Target.addresses(join)
-            if cache { settings.append((.holds, "cache")) }
+            if cache || siteKey != nil { settings.append((.holds, "cache")) }
         } else {
             settings.append((.bootstrap, "once"))
         }
@@ -196,7 +207,9 @@ struct FirstConfiguration: ParsableArguments {
             settings.append((.voters, hosts.map(\.name).joined(separator: ",")))
         }
         if !others.isEmpty {
-            let links = others.map(FirstConfiguration.link)
+            let links = others.map {
+                FirstConfiguration.link($0, port: siteKey == nil ? 8103 : 8109)
+            }
             settings.append((.join, links.joined(separator: ",")))
         }
         if let host = host ?? hosts.first(where: { $0.name == own })?.host {
@@ -224,17 +237,18 @@ struct FirstConfiguration: ParsableArguments {
     }
 
     /// Where a node takes links: its host with the usual port, unless one is written.
-    private static func link(_ host: String) -> String {
+    private static func link(_ host: String, port: Int) -> String {
         let colons = host.count { $0 == ":" }
         if host.hasPrefix("[") || colons == 1 { return host }
-        return colons == 0 ? "\(host):8103" : "[\(host)]:8103"
+        return colons == 0 ? "\(host):\(port)" : "[\(host)]:\(port)"
     }
 
     /// What `--join` needs, and what makes no sense without it.
     private func checkJoining() throws(Failure) {
         guard join != nil else {
-            guard !cache else {
-                throw Failure(.usage, "--cache: list the upstream nodes with --join")
+            guard !cache, siteKey == nil else {
+                let flag: String = cache ? "--cache" : "--site-key"
+                throw Failure(.usage, "\(flag): list the upstream nodes with --join")
             }
             guard host == nil || voters == nil else {
                 throw Failure(.usage, "--voters names this node's host already; leave out --host")
@@ -250,8 +264,27 @@ struct FirstConfiguration: ParsableArguments {
         guard name != nil else {
             throw Failure(.usage, "--name: a node that joins needs a unique name")
         }
-        guard host != nil || cache else {
+        guard host != nil || cache || siteKey != nil else {
             throw Failure(.usage, "--host: give the address at which other nodes reach this node")
+        }
+    }
+
+    private func copySiteKey(_ source: String, to path: String, isPackage: Bool) throws(Failure) {
+        guard let key = SiteKeyFile(text: try Given.keyFile(source, in: "--site-key")) else {
+            throw Failure(
+                .configuration,
+                "--site-key: not a site key; pass a file with the output of `quell site-key add`"
+            )
+        }
+        let bytes: [UInt8] = Array((key.text + "\n").utf8)
+        if KeyFile.read(path).flatMap({ SiteKeyFile(text: $0) }) == key {
+            try Files.replace(path, bytes, mode: 0o600)
+        } else {
+            try Files.create(path, bytes, mode: 0o600)
+        }
+        guard isPackage, let account = unsafe getpwnam("quell") else { return }
+        guard unsafe chown(path, account.pointee.pw_uid, account.pointee.pw_gid) == 0 else {
+            throw Failure(.configuration, "\(path): cannot be given to the user quell; use sudo")
         }
     }
 

@@ -179,6 +179,11 @@ struct Serve: ParsableCommand {
     var clusterKey: String?
     @Option(
         name: .long,
+        help: "File from `quell site-key add`, which a cache node uses in place of the cluster key."
+    )
+    var siteKey: String?
+    @Option(
+        name: .long,
         help: """
             File with the first admin key, read only at bootstrap. (default: admin.key next to the \
             cluster key)
@@ -351,7 +356,7 @@ struct Serve: ParsableCommand {
             (.acmeListen, acmeListen), (.acmeFolder, acmeDir), (.tlsCert, tlsCert),
             (.tlsKey, tlsKey), (.tlsListeners, tlsListeners), (.tlsClientCA, tlsClientCA),
             (.tlsClientAuth, tlsClientAuth), (.tlsMinVersion, tlsMinVersion),
-            (.adminMetricsAuth, adminMetricsAuth), (.siteListen, siteListen),
+            (.adminMetricsAuth, adminMetricsAuth), (.siteListen, siteListen), (.siteKey, siteKey),
         ]
         return Dictionary(
             uniqueKeysWithValues: given.compactMap { key, value in value.map { (key, $0) } }

@@ -32,15 +32,20 @@ struct ClusterFile: Codable, Equatable, Sendable {
     var apiKey: String
     var adminKey: String
     var nodes: [Node]
+    /// The node of `quell dev --site`; commands do not use it, because it accepts no admin key.
+    var site: Node?
     /// The authority of the nodes' certificate; nil unless their listeners use TLS.
     var caFile: String?
 
     enum CodingKeys: String, CodingKey {
-        case tenant, nodes
+        case tenant, nodes, site
         case apiKey = "api_key"
         case adminKey = "admin_key"
         case caFile = "ca_file"
     }
+
+    /// The nodes and the site.
+    var processes: [Node] { nodes + (site.map { [$0] } ?? []) }
 
     /// The address of an HTTP or admin listener, as a client takes it.
     func url(_ address: String) -> String { caFile == nil ? address : "https://" + address }

@@ -37,6 +37,8 @@ struct DevStart: ParsableCommand {
     var nodes = 3
     @Option(name: .long, help: "Number of additional cache nodes, 0 to 9.")
     var caches = 0
+    @Flag(name: .long, help: "Also start a cache node that has only a site key.")
+    var site: Bool = false
     @Option(name: .long, help: "Directory for keys, data, logs and cluster.json.")
     var dir = ".quell/dev"
     @Option(
@@ -140,6 +142,7 @@ struct DevStart: ParsableCommand {
             basePort: basePort ?? DevCluster.basePort(of: dir) ?? 8_100,
             nodesCount: nodes,
             cachesCount: caches,
+            hasSite: site,
             forwarded: forwarded
         )
         try cluster.start(usesTLS: tls)
@@ -185,7 +188,7 @@ struct DevStop: ParsableCommand {
         let path = DevCluster.absolute(dir) + "/cluster.json"
         let file = try ClusterFile.read(path)
         var running = 0
-        for node in file.nodes {
+        for node in file.processes {
             guard let pid = Spawn.owner(of: node.directory) else { continue }
             running += 1
             let isClean = Spawn.stop(owner: pid, of: node.directory, seconds: 10)

@@ -26,6 +26,7 @@ struct DevCluster {
     private let basePort: Int
     private let nodesCount: Int
     private let cachesCount: Int
+    private let hasSite: Bool
     private let forwarded: [(flag: String, value: String?)]
     private var file: ClusterFile
     private var pids: [Int32] = []
@@ -37,10 +38,12 @@ struct DevCluster {
         basePort: Int,
         nodesCount: Int,
         cachesCount: Int,
+        hasSite: Bool,
         forwarded: [(flag: String, value: String?)]
     ) {
         self.nodesCount = nodesCount
         self.cachesCount = cachesCount
+        self.hasSite = hasSite
         self.directory = DevCluster.absolute(directory)
         self.basePort = basePort
         self.forwarded = forwarded
@@ -65,16 +68,44 @@ struct DevCluster {
             }
             try file.write(clusterPath)
             try wait(for: "/readyz", seconds: 30)
+            if hasSite { try startSite() }
         } catch {
             stop()
             throw error
         }
     }
 
+    private var siteKeyPath: String { directory + "/s1.key" }
+
+    /// Starts the site, with the key of the last run unless that was revoked.
+    private mutating func startSite() throws {
+        let admin: QuellClient = try QuellClient(
+            address: file.url(file.nodes[0].admin),
+            key: file.adminKey
+        )
+        let known: [ResponseRow] = try admin.rows("site_keys", at: "/v1/site-keys").rows
+            .filter { $0.text("name").hasPrefix("demo") }
+        if known.allSatisfy({ $0.flag("revoked") })
+            || !FileManager.default.fileExists(atPath: siteKeyPath)
+        {
+            let name: String = known.isEmpty ? "demo" : "demo\(known.count + 1)"
+            var key: String = ""
+            try insist { key = try admin.addSiteKey(name, tenants: []).key }
+            try Files.replace(siteKeyPath, Array((key + "\n").utf8), mode: 0o600)
+        }
+        var site: ClusterFile.Node = try node(index: nodesCount + cachesCount)
+        pids.append(try Spawn.start(site.command, logPath: logPath(site)))
+        site.pid = Int(pids[pids.count - 1])
+        file.site = site
+        ClientTLS(caFile: file.caFile).register(for: [file.url(site.admin)])
+        try file.write(clusterPath)
+        try wait(for: "/readyz", seconds: 30)
+    }
+
     private mutating func prepare(isFirst: Bool, usesTLS: Bool) throws {
         if !isFirst {
             let old = try ClusterFile.read(clusterPath)
-            for node in old.nodes {
+            for node in old.processes {
                 if let pid = Spawn.owner(of: node.directory) {
                     throw Failure(
                         .configuration,
@@ -94,6 +125,7 @@ struct DevCluster {
                 )
             }
             file = old
+            file.site = nil
         } else {
             try makeDirectory(directory)
             let keys = directory + "/keys"
@@ -137,15 +169,20 @@ struct DevCluster {
 
     private func node(index: Int) throws -> ClusterFile.Node {
         let isCache = index >= nodesCount
-        let name = isCache ? "c\(index - nodesCount + 1)" : "n\(index + 1)"
+        let isSite: Bool = index == nodesCount + cachesCount
+        let name = isSite ? "s1" : isCache ? "c\(index - nodesCount + 1)" : "n\(index + 1)"
         let base = basePort + 10 * index
         let home = "\(directory)/\(name)"
         var command = [
             try executable(), "serve", "--name", name, "--data", home, "--base-port", "\(base)",
             "--zone", "z\(isCache ? (index - nodesCount) % nodesCount + 1 : index + 1)",
-            "--cluster-key", directory + "/keys/cluster.key", "--postfix-listen", "127.0.0.1",
-            "--lmtp-listen", "127.0.0.1",
         ]
+        command +=
+            isSite
+            ? ["--site-key", siteKeyPath] : ["--cluster-key", directory + "/keys/cluster.key"]
+        command += ["--postfix-listen", "127.0.0.1"]
+        if !isSite { command += ["--lmtp-listen", "127.0.0.1"] }
+        if hasSite, !isCache { command += ["--site-listen", "127.0.0.1"] }
         if file.caFile != nil { command += ["--tls-cert", certificatePath, "--tls-key", keyPath] }
         if voters.contains(name) {
             command += ["--bootstrap", "--voters", voters.joined(separator: ",")]
@@ -158,7 +195,7 @@ struct DevCluster {
         let isAlone = voters == [name]
         if isCache { command += ["--storage-mode", "cache"] }
         if !others.isEmpty, !isAlone {
-            let peers = others.map { "127.0.0.1:\(basePort + 10 * $0 + 3)" }
+            let peers = others.map { "127.0.0.1:\(basePort + 10 * $0 + (isSite ? 9 : 3))" }
             command += ["--join", peers.joined(separator: ",")]
         }
         for (flag, value) in forwarded {
@@ -175,7 +212,7 @@ struct DevCluster {
             peer: port(3),
             policy: port(4),
             socketmap: port(5),
-            lmtp: port(6),
+            lmtp: isSite ? nil : port(6),
             directory: home,
             holds: isCache ? "cache" : "all",
             command: command
@@ -198,7 +235,7 @@ struct DevCluster {
         var against: [String] = []
         for _ in Polling(pausingFor: .seconds(seconds), every: .milliseconds(50)) {
             against = []
-            for (node, pid) in zip(file.nodes, pids) {
+            for (node, pid) in zip(file.processes, pids) {
                 if let code = Spawn.ended(pid) { throw died(node, code) }
                 if let why = complaint(node, path) { against.append("\(node.name): \(why)") }
             }
@@ -331,6 +368,10 @@ struct DevCluster {
             )
         )
         print("  \(shellWord(quell)) check ada@example.com \(options)\n")
+        if let site: ClusterFile.Node = file.site {
+            print("The site node s1 serves at \(file.url(site.http)) with only \(siteKeyPath):")
+            print("  \(shellWord(quell)) site-key list --cluster \(cluster)\n")
+        }
         if let authority = file.caFile {
             print("Other clients must trust \(authority):")
             let word: String = shellWord(authority)
@@ -361,7 +402,7 @@ struct DevCluster {
         while true {
             var second = timespec(tv_sec: 1, tv_nsec: 0)
             if unsafe sigtimedwait(&signals, nil, &second) > 0 { break }
-            for (node, pid) in zip(file.nodes, pids) where !reported.contains(pid) {
+            for (node, pid) in zip(file.processes, pids) where !reported.contains(pid) {
                 guard let code = Spawn.ended(pid) else { continue }
                 reported.insert(pid)
                 lastCode = code
@@ -378,7 +419,7 @@ struct DevCluster {
     }
 
     private func stop() {
-        for node in file.nodes {
+        for node in file.processes {
             guard let pid = Spawn.owner(of: node.directory) else { continue }
             _ = Spawn.stop(owner: pid, of: node.directory, seconds: 10)
         }

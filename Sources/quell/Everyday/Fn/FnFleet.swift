@@ -99,8 +99,11 @@ extension Members {
             note("note: \(name) does not report, so the list may be incomplete")
         }
         if json { return print(found.json) }
+        // Programs that read the released columns see the new one only in a cluster with sites.
+        let hasSites: Bool = found.rows("caches").contains { $0["site"] != nil }
         var table: Table = Table(
-            ["Region", "Node", "State", "Zone", "Failing", "Lagging", "Lost at"],
+            ["Region", "Node", "State", "Zone", "Failing", "Lagging", "Lost at"]
+                + (hasSites ? ["Site"] : []),
             empty: "No cache nodes."
         )
         let regions: [String: [ResponseRow]] = Dictionary(grouping: found.rows("caches")) {
@@ -110,14 +113,19 @@ extension Members {
             let (summed, listed): ([ResponseRow], [ResponseRow]) = rows.summarized {
                 $0.text("state") == "ready" && ($0.texts("failing") + $0.texts("lagging")).isEmpty
             }
-            if !summed.isEmpty { table.add([region, "\(summed.count) nodes", "ready"]) }
+            let sites: [String: [ResponseRow]] = Dictionary(grouping: summed) { $0.text("site") }
+            for (site, same) in sites.sorted(by: { $0.key < $1.key }) {
+                let rest: [String] = hasSites ? ["", "", "", "", site] : []
+                table.add([region, "\(same.count) nodes", "ready"] + rest)
+            }
             for row in listed {
-                table.add([
+                let cells: [String] = [
                     region, row.text("name"), row.text("state"), row.text("zone"),
                     row.texts("failing").joined(separator: ","),
                     row.texts("lagging").joined(separator: ","),
                     Terminal.words(Table.time(row["lost"]), piped: row.text("lost")),
-                ])
+                ]
+                table.add(cells + (hasSites ? [row.text("site")] : []))
             }
         }
         table.write()
