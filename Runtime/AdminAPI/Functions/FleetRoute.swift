@@ -17,7 +17,15 @@ struct FleetView {
 }
 
 extension AdminService {
-    var fleetView: FleetView {
+    var fleetView: FleetView { view(ofNodes: { _ in true }) }
+
+    /// The same without the sites that do not receive a function, for which no rollout waits.
+    func narrowed(_ whole: FleetView, to function: String) -> FleetView {
+        guard !catalog.siteKeys.isEmpty else { return whole }
+        return view(ofNodes: { catalog.reaches($0, function: function) })
+    }
+
+    private func view(ofNodes isIncluded: (NodeID) -> Bool) -> FleetView {
         let fleet: Fleet = cluster.fleet
         let members: [MemberRow] = cluster.memberRows
         var missing: [(name: String, region: String?)] = []
@@ -26,11 +34,12 @@ extension AdminService {
             missing.append((peer.name, row?.record.facts.region))
         }
         for cache in cluster.cacheVersions where fleet.entries[cache.report.node] == nil {
-            missing.append((cache.report.name, nil))
+            if isIncluded(cache.report.node) { missing.append((cache.report.name, nil)) }
         }
-        let lost: [Fleet.Entry] = fleet.lost
+        let lost: [Fleet.Entry] = fleet.lost.filter { isIncluded($0.report.node) }
         for entry in lost { missing.append((entry.report.name, entry.report.region)) }
-        return FleetView(connected: fleet.connected, lost: lost, unreported: missing)
+        let connected: [Fleet.Entry] = fleet.connected.filter { isIncluded($0.report.node) }
+        return FleetView(connected: connected, lost: lost, unreported: missing)
     }
 
     func cacheNodes(into answer: inout HTTPAnswer) throws {
@@ -48,6 +57,7 @@ extension AdminService {
                 let state: String = absent != nil ? "lost" : report.isReady ? "ready" : "not_ready"
                 let lagging: [String] = catalog.activations.filter {
                     absent == nil && !report.follows($0.activation, generation: $0.generation)
+                        && catalog.reaches(report.node, function: $0.activation.name)
                 }.map(\.activation.name)
                 json.beginObject()
                 json.field("name", report.name)

@@ -69,7 +69,7 @@ extension AdminService {
             json.key("activations")
             json.beginArray()
             for (activation, generation) in activations {
-                write(activation, generation, view, into: &json)
+                write(activation, generation, narrowed(view, to: activation.name), into: &json)
             }
             json.endArray()
             json.key("versions")
@@ -118,7 +118,8 @@ extension AdminService {
                 json.endArray()
                 json.key("caches")
                 json.beginArray()
-                for cache in caches {
+                for cache in caches where catalog.reaches(cache.report.node, function: notice.name)
+                {
                     let (name, id): (String, UInt64) = (cache.report.name, cache.report.node.raw)
                     let report: NodeReport? = fleet.entries[cache.report.node]?.report
                     var told = cache.report.versions.first { $0.digest == notice.digest }

@@ -91,7 +91,8 @@ extension AdminService {
         }
         if isWatched { trial.isWatched = true }
         if let region { trial.region = region == "*" ? nil : region }
-        guard cluster.fleet.connected.contains(where: { trial.covers($0.report.region) }) else {
+        let nodes: [Fleet.Entry] = narrowed(fleetView, to: name).connected
+        guard nodes.contains(where: { trial.covers($0.report.region) }) else {
             throw Refused(
                 .conflict,
                 "No connected node is in that region; see `quell members --caches` and "

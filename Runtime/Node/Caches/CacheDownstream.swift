@@ -55,6 +55,7 @@ final class CacheDownstream {
         return reports.values.compactMap { whole in
             var report: CacheReport = whole
             report.versions = own.compactMap { notice in
+                guard node.catalog.reaches(whole.node, function: notice.name) else { return nil }
                 if let told = whole.versions.first(where: { $0.digest == notice.digest }) {
                     return told.generation == wanted[notice.digest] ? nil : told
                 }

@@ -51,6 +51,7 @@ final class CacheLogDriver {
             let name: String = String(decoding: peer.name, as: UTF8.self)
             targets[peer.node] = (link, CacheLog(name: name, id: peer.node.raw))
         }
+        targets = targets.filter { node.catalog.reaches($0.key, function: name) }
         guard !targets.isEmpty else { return unanswered.append(exchange) }
         var logs: [CacheLog] = []
         for (id, target) in targets {
@@ -96,7 +97,9 @@ final class CacheLogDriver {
         guard id != node.identity.nodeID else {
             return send(logOf: name, number: number, over: link)
         }
-        guard let cache = caches.first(where: { $0.value.node == id })?.key else { return }
+        guard let cache = caches.first(where: { $0.value.node == id })?.key,
+            node.catalog.reaches(id, function: name)
+        else { return }
         ask(id, over: cache, for: name) { [unowned self] entries in
             if let entries { _ = send(.log(number: number, entries), over: link) }
         }
