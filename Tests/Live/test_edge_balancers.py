@@ -6,6 +6,7 @@ with 503. Only one of them can keep an opt-out, and the balancer must find it ev
 
 import contextlib
 import csv
+import re
 import signal
 import socket
 from collections import Counter
@@ -44,10 +45,15 @@ def has_checked_all(stats_port: int) -> bool:
 
 @contextlib.contextmanager
 def balancer(name: str, nodes: list[Any], folder: Path) -> Iterator[SimpleNamespace]:
-    """Runs a shipped configuration without TLS. The result takes the place of a node."""
+    """Runs a shipped configuration without TLS. The result takes the place of a node.
+
+    A fourth node becomes the full node behind a site.
+    """
     port = free_block()
     folder.mkdir()
-    text = filled(name, nodes, port, None)
+    text = filled(name, nodes[:3], port, None)
+    for full in nodes[3:]:
+        text = re.sub(r"# (server .*)10\.1\.0\.1:8100", rf"\g<1>{full.http}", text)
     process = started(
         name, text.replace("global\n", f"global\nstats socket 127.0.0.1:{port + 1}\n"), folder)
     front = SimpleNamespace(http=f"127.0.0.1:{port}")
@@ -122,3 +128,17 @@ def test_the_last_healthy_node_dies(tmp_path: Path, path: str) -> None:
             assert not any(asked.path == path for asked in one.asked + other.asked)
         assert call(front.http, "POST", path, "").status == 503
         assert all(path in [asked.path for asked in node.asked] for node in (one, other))
+
+
+@pytest.mark.parametrize("name", BALANCERS)
+def test_a_full_node_serves_what_a_site_cannot(tmp_path: Path, name: str) -> None:
+    with contextlib.ExitStack() as stack:
+        def serving(status: str) -> SimpleNamespace:
+            node = stack.enter_context(Pretender(lambda asked: Last(reply(
+                b"", "200 OK" if "readyz" in asked.path else status, "Connection: close\r\n"))))
+            return SimpleNamespace(http=node.url.removeprefix("http://"))
+
+        nodes = [serving(status) for status in ("503 No", "503 No", "503 No", "200 OK")]
+        front = stack.enter_context(balancer(name, nodes, tmp_path / "balancer"))
+        for path in ["/u/m/token", "/f/webhook"] * 12:
+            assert call(front.http, "POST", path, "").status == 200

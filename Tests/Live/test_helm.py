@@ -59,6 +59,18 @@ def test_lint_and_schemas(tmp_path: Path) -> None:
     assert version in quell("--version").stdout
 
 
+def test_only_voters_listen_for_sites() -> None:
+    assert "site_listen" not in yaml.safe_dump_all(render(USUAL))
+    peers = [{"ipBlock": {"cidr": "192.0.2.0/24"}}]
+    parts = render(USUAL | {"sites": {"enabled": True}, "networkPolicy": {"sites": peers}})
+    assert yaml.safe_dump_all(parts).lower().count("site_listen") == 1
+    selected = [part["spec"]["selector"].get("statefulset.kubernetes.io/pod-name")
+                for part in parts if part["metadata"]["name"].startswith("quell-sites-")]
+    assert selected == list(VOTERS)
+    rules = only(parts, "NetworkPolicy")["spec"]["ingress"]
+    assert [rule["from"] for rule in rules if rule["ports"][0]["port"] == 8109] == [peers]
+
+
 def test_platform_values_reach_the_pods() -> None:
     """The operator's labels, variables and volumes, and the alerts as they are shipped."""
     parts = render({**OTHER, **USUAL, "restore": False, "metrics": {"alerts": True}})

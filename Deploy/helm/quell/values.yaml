@@ -108,6 +108,13 @@ service:
   optOutsType: ClusterIP
   optOutsAnnotations: {}
 
+# Lets cache nodes outside Kubernetes connect with a site key (Docs/operating/site-keys.md). Each
+# voter gets a Service of this type for port 8109. List the sites in networkPolicy.sites too.
+sites:
+  enabled: false
+  serviceType: LoadBalancer
+  serviceAnnotations: {}
+
 # Every voter uploads a full backup each day, and an increment each minute.
 backup:
   # An rclone path, such as offsite:my-bucket/quell. Empty for no backups.
@@ -141,6 +148,7 @@ networkPolicy:
     - namespaceSelector:
         matchLabels: {kubernetes.io/metadata.name: monitoring}
   admin: []
+  sites: []
 
 # Seconds that a terminating pod keeps serving while it fails its health checks. Allow more than
 # your load balancer needs to mark a pod as unhealthy.

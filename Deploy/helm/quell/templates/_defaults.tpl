@@ -7,6 +7,8 @@ stay out: one of those is missing only if the operator has removed it with `null
 image: {digest: ""}
 voters: {removed: [], stopWaitSeconds: 600, readyDelaySeconds: 35}
 forwarders: {}
+sites: {enabled: false, serviceType: LoadBalancer, serviceAnnotations: {}}
+networkPolicy: {sites: []}
 metrics: {alerts: false, alertsLabels: {}}
 podLabels: {}
 priorityClassName: ""

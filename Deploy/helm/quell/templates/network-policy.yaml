@@ -24,7 +24,7 @@ spec:
         - podSelector:
             matchLabels: {{- include "quell.forwarders" . | nindent 14 }}
     {{- end }}
-    {{- range $listener, $port := dict "http" 8100 "admin" 8101 "resp" 8102 "metrics" 8107 }}
+    {{- range $listener, $port := dict "http" 8100 "admin" 8101 "resp" 8102 "metrics" 8107 "sites" 8109 }}
     {{- /* A rule with an empty `from` would admit everybody. */}}
     {{- with get $.Values.networkPolicy $listener }}
     - ports: [{port: {{ $port }}, protocol: TCP}]

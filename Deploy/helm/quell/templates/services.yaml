@@ -60,3 +60,26 @@ spec:
     - {name: admin, port: 8101}
     - {name: peers, port: 8103}
     - {name: peers-udp, port: 8103, protocol: UDP}
+{{- range until (.Values.sites.enabled | ternary (int .Values.voters.count) 0) }}
+---
+# For sites, which list every voter in `join` and choose among them by themselves.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-sites-{{ . }}
+  labels: {{- include "quell.labels" $ | nindent 4 }}
+  {{- with $.Values.sites.serviceAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $.Values.sites.serviceType }}
+  {{- if ne $.Values.sites.serviceType "ClusterIP" }}
+  # Keeps the sites' addresses, which the network policy compares.
+  externalTrafficPolicy: Local
+  {{- end }}
+  publishNotReadyAddresses: true
+  selector: {{- include "quell.voters" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ $name }}-{{ . }}
+  ports:
+    - {name: sites, port: 8109}
+{{- end }}

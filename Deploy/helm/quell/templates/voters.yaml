@@ -14,6 +14,9 @@
   {{- $config = merge $config (dict "bootstrap" true "voters" $names) }}
   {{- $keys = concat $keys (list "admin.key" "deployer.key" "recovery.pub") }}
 {{- end }}
+{{- if .Values.sites.enabled }}
+  {{- $_ := set $config "site_listen" (dig "listen" "0.0.0.0" (.Values.config | default dict)) }}
+{{- end }}
 {{- $mounts := list }}
 {{- $volumes := list }}
 {{- with .Values.backup.destination }}
