@@ -99,8 +99,8 @@ function cachesTable({ caches, unreported }) {
   return [
     table(["Node", "Region", "State", "Failing functions", "Lagging functions", "Lost at"],
       caches.map((one) => [
-        one.name, one.region, state(one), names(one, one.failing), names(one, one.lagging),
-        time(one.lost),
+        one.site ? `${one.name} (site ${one.site})` : one.name, one.region, state(one),
+        names(one, one.failing), names(one, one.lagging), time(one.lost),
       ])),
     unreported.length === 0 ? null
       : make("p", {}, grey(`The list may be incomplete: no report from ${unreported.join(", ")}.`)),
