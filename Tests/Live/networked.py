@@ -12,6 +12,7 @@ from cluster import BINARY, DEADLINE, Cluster, eventually, quell, replaced, spli
 from namespaces import Namespaces, Unavailable
 from planted import is_linked
 from ports import free_block
+from site_nodes import site_port
 
 
 def namespaces(count):
@@ -70,12 +71,18 @@ class Networked(Cluster):
             node.entry[door] = f"{host}:{port}"
         node.http, node.admin, node.resp = (node.entry[d] for d in ("http", "admin", "resp"))
         joined = [
-            self.network.reach(index, other, split(peer.entry["peer"])[1])
+            self.network.reach(index, other, self.port_for(node, peer))
             for other, peer in enumerate(self.nodes) if other != index]
         command = replaced(node.command, "--join", ",".join(joined))
         if not host.startswith("127."):
             command = replaced(command, "--listen", host) + ["--insecure-listen"]
+            if "--site-listen" in command:
+                command = replaced(command, "--site-listen", host)
         node.command = command
+
+    def port_for(self, node, peer):
+        """The port of `peer` that `node` connects to."""
+        return split(site_port(peer) if node is self.site else peer.entry["peer"])[1]
 
     def wait_linked(self):
         """Every node sees every other."""

@@ -1,9 +1,10 @@
 """Every guarantee holds at every entrance, on every role, in every state.
 
-A cell is one entrance (edge/entrances.py) on a voter, a replica or a cache node, in one state
-(edge/states.py), for one kind of mail or change (edge/cells.py). After healing, edge/promises.py
-requires that an acknowledged opt-out is stored, that no valid opt-out was refused for good, that no
-allow was older than the bound, and that no suppression was removed out of contact.
+A cell is one entrance (edge/entrances.py) on a voter, a replica, a cache node or a site's node, in
+one state (edge/states.py), for one kind of mail or change (edge/cells.py). After healing,
+edge/promises.py requires that an acknowledged opt-out is stored, that no valid opt-out was refused
+for good, that no allow was older than the bound, and that no suppression was removed out of
+contact.
 """
 
 import contextlib
@@ -24,13 +25,13 @@ from proxies import Proxies
 from scripts import needs_engine
 
 pytestmark = needs_engine
-NODES = 5
+NODES = 6
 
 
 @pytest.fixture(scope="module")
 def table(tmp_path_factory):
     with contextlib.closing(namespaces(NODES)[0] or Proxies(NODES)) as network:
-        with Sites(tmp_path_factory.mktemp("edge") / "dev", network) as sites:
+        with Sites(tmp_path_factory.mktemp("edge") / "dev", network, "--site") as sites:
             yield Table(sites)
 
 

@@ -15,7 +15,7 @@ from .functions import Functions, forbidden
 from .home import TRANSACTIONAL, Home, unique
 from .promises import is_up_to_date, must_be_stored, required
 from .protocols import DONE, LATER, impatiently, web
-from .states import CACHE, ROLES, Subjects, responds
+from .states import CACHES, ROLES, SITE, Subjects, responds
 
 CLIENTS_PER_NODE = 128
 """Most writes to a cut-off node wait for a timeout, so they must all be in flight at once."""
@@ -128,7 +128,8 @@ class Table:
     def play(self, state):
         """The state's cells, with their replies and with what is stored after healing."""
         cells = [Cell(state, role, row, case) for role in ROLES for case in CASES
-                 for row in ENTRANCES if case.applies_to(row)]
+                 for row in ENTRANCES if case.applies_to(row)
+                 and not (role == SITE and "listener lmtp" in row.covers)]
         self.subjects.configure(state)
         keys = {when: self.home.add_key("acme") for when in ("before", "during")}
         mails = {case: self.tenants[case.tenant] for case in CASES}
@@ -204,7 +205,7 @@ class Table:
         node = self.subjects.nodes[role]
         if state.restarts:
             eventually(lambda: responds(node), f"a response of {node.name}")
-        if state.restarts and state.is_cut and role != CACHE:
+        if state.restarts and state.is_cut and role not in CACHES:
             self.await_function(node)  # it must keep clicks only once it has loaded its disk
         watched = [cell for cell in cells if cell.case.stopped_by]
         due = sorted(cells, key=lambda cell: not cell.case.stopped_by)

@@ -39,6 +39,7 @@ class Entrance(NamedTuple):
     click       a recipient will not repeat it, so a running node must keep it
     marketing   it does not apply to transactional mail
     full        cache nodes do not serve it
+    cluster     it needs the cluster key, so sites do not serve it
     mixed       it also has a consent, so a node that is out of contact keeps only its opt-out
     waits       a node that is cut off or cannot write may take a minute or more to respond
     never       no node serves it
@@ -67,7 +68,7 @@ WITHOUT_CELLS = {
         *(f"RESP {name}" for name in
           "PING ECHO CLIENT COMMAND INFO SELECT QUIT RESET DISCARD UNWATCH".split())],
     "serves only other nodes, probes or a certificate authority": [
-        "listener peer", "listener metrics", "listener acme"],
+        "listener peer", "listener site", "listener metrics", "listener acme"],
     "has a row for each of its routes or commands": ["listener http", "listener resp"],
 }
 """The entrances through which no recipient is suppressed or allowed, by the reason."""
@@ -156,7 +157,7 @@ def untick_topic(home, mail, who):
     return lambda node: form(node, path, fields)
 
 
-@entrance(OPT_OUT, "POST /u/m/{token}", "link key click marketing")
+@entrance(OPT_OUT, "POST /u/m/{token}", "link key click marketing cluster")
 def untick_on_manage_page(home, mail, who):
     path = manage_path(home, mail, who)
     fields = topics_form(home.page(path), mail.topic, False)
@@ -191,7 +192,7 @@ def turn_one_off_and_one_on(home, mail, who):
     return api(mail, "PUT", "/v1/preferences", preferences(home, mail, who, topics))
 
 
-@entrance(OPT_OUT, "POST /v1/import", "key waits")
+@entrance(OPT_OUT, "POST /v1/import", "key waits cluster")
 def import_row(_, mail, who):
     return import_list(mail, f"email\n{who}\n")
 
@@ -244,7 +245,7 @@ def open_link(home, mail, who):
     return lambda node: web(node.http, "GET", path)
 
 
-@entrance(PAGE, "GET /u/m/{token}", "link key marketing")
+@entrance(PAGE, "GET /u/m/{token}", "link key marketing cluster")
 def open_manage_link(home, mail, who):
     path = manage_path(home, mail, who)
     return lambda node: web(node.http, "GET", path)

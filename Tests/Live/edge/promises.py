@@ -6,17 +6,23 @@ node must serve, so that refusing everything cannot pass, and where it must not.
 
 from .entrances import ADDRESSES, CHECK, ERASURE, OPT_OUT, PAGE, REMOVAL
 from .protocols import ALLOW, DENY, DONE, HANGS, LATER, REFUSED
-from .states import CACHE
+from .states import CACHES, SITE
 
 
 def has_no_settings(cell):
     """A cache node keeps its settings in memory."""
-    return cell.role == CACHE and cell.state.restarts and cell.state.is_cut
+    return cell.role in CACHES and cell.state.restarts and cell.state.is_cut
+
+
+def is_beyond_site(cell):
+    """Whether the request needs a key or a right that a site lacks."""
+    row = cell.entrance
+    return cell.role == SITE and (row.kind in (REMOVAL, ERASURE) or "cluster" in row.traits)
 
 
 def is_up_to_date(cell):
     """Whether the node gets, sooner or later, what changed during the fault."""
-    return not cell.state.is_cut and (cell.role == CACHE or not cell.state.is_full)
+    return not cell.state.is_cut and (cell.role in CACHES or not cell.state.is_full)
 
 
 def required(cell):
@@ -24,8 +30,10 @@ def required(cell):
     state, case, row = cell.state, cell.case, cell.entrance
     if has_no_settings(cell):
         return LATER, "a cache node that restarts while cut off has no keys"
-    if cell.role == CACHE and "full" in row.traits or "never" in row.traits:
+    if cell.role in CACHES and "full" in row.traits or "never" in row.traits:
         return None
+    if is_beyond_site(cell):
+        return None if case.revoked else (LATER, "a site leaves this to a full node")
     if case.revoked == "before" or case.revoked and is_up_to_date(cell):
         return (REFUSED, "a known revocation is final") if "link" not in row.traits else None
     if row.kind == CHECK:
@@ -42,7 +50,7 @@ def required(cell):
         return LATER, "a node that is out of contact removes nothing"
     if row.kind == ADDRESSES and not state.has_lease:
         return LATER, "reading addresses needs a lease"
-    if row.kind == OPT_OUT and (cell.role == CACHE or "click" not in row.traits):
+    if row.kind == OPT_OUT and (cell.role in CACHES or "click" not in row.traits):
         return LATER, "only a full node acknowledges without a majority, and only clicks"
     if row.kind == PAGE and not case.new and "key" not in row.traits:
         return DONE, "a link opens its page without a lease"
@@ -51,7 +59,7 @@ def required(cell):
 
 def required_of_check(cell):
     state, case = cell.state, cell.case
-    if state.has_lease and cell.role != CACHE and not case.new:
+    if state.has_lease and cell.role not in CACHES and not case.new:
         return ALLOW, "a full node answers from its own copy until its lease expires"
     if not is_up_to_date(cell) or case.stopped_by:
         return None
@@ -67,14 +75,16 @@ def must_be_stored(cell):
         return None
     if cell.got(DONE):
         return "an acknowledged opt-out is not stored"
-    can_write = not state.is_full or cell.role == CACHE
+    can_write = not state.is_full or cell.role in CACHES
     can_read = not (case.new or case.revoked == "before" or has_no_settings(cell))
     if cell.entrance.name == "one_click" and case.new in ("topic", "link key"):
         can_read = not has_no_settings(cell)
+    if is_beyond_site(cell) or cell.role == SITE and case.new == "link key":
+        can_read = False
     if state.is_cut and can_write and can_read:
         if "click" in row.traits:
             return "a click that the node could read is lost"
-        if "mixed" in row.traits and cell.role != CACHE:
+        if "mixed" in row.traits and cell.role not in CACHES:
             return "the opt-out of a mixed request is lost"
     return None
 
@@ -107,8 +117,8 @@ def violations(cell):
             yield f"{row.kind.value} out of contact"
         elif is_removed(cell) and case.revoked and not state.is_recent:
             yield f"{row.kind.value} with a revoked key"
-        elif is_removed(cell) and ("never" in row.traits
-                                   or cell.role == CACHE and "full" in row.traits):
+        elif is_removed(cell) and ("never" in row.traits or is_beyond_site(cell)
+                                   or cell.role in CACHES and "full" in row.traits):
             yield "a node removed a suppression through an entrance that it does not serve"
         elif not is_removed(cell) and (required(cell) or [None])[0] == DONE:
             yield f"an acknowledged {row.kind.value} had no effect"

@@ -22,12 +22,19 @@ def on_host_of(node):
 
 
 class Sites(Networked):
-    """The voters n1 to n3, the replica n4, and the cache nodes from c1 on."""
+    """The voters n1 to n3, the replica n4, and the cache nodes from c1 on.
+
+    With the flag `--site`, the last cache node is s1, which has only a site key.
+    """
 
     def __init__(self, directory, network, *flags):
         Cluster.__init__(self, directory, *FLAGS, *flags, nodes=FULL_NODES,
-                         caches=network.count - FULL_NODES)
+                         caches=network.count - FULL_NODES - ("--site" in flags))
         self.network = network
+
+    def read(self):
+        super().read()
+        self.caches += filter(None, [self.site])
 
     @property
     def everyone(self):
@@ -56,7 +63,7 @@ class Sites(Networked):
         """From its next start on, the node's `--join` lists these nodes."""
         place = self.everyone.index
         node.command = replaced(node.command, "--join", ",".join(
-            self.network.reach(place(node), place(peer), split(peer.entry["peer"])[1])
+            self.network.reach(place(node), place(peer), self.port_for(node, peer))
             for peer in peers))
 
     def isolate(self, *nodes):

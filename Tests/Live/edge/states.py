@@ -12,7 +12,8 @@ from .sites import CLOCK_TOLERANCE
 CONTACT_SECONDS = 4
 """A node is in contact while its lease is at most this old."""
 SHORTEST_BOUND, LONGEST_BOUND = 5, 600
-ROLES = VOTER, REPLICA, CACHE = "voter", "replica", "cache node"
+ROLES = VOTER, REPLICA, CACHE, SITE = "voter", "replica", "cache node", "site"
+CACHES = (CACHE, SITE)
 
 
 class State(NamedTuple):
@@ -53,14 +54,15 @@ def responds(node):
 
 
 class Subjects:
-    """One node of each role. All three are in the same state, and n1 and n2 stay healthy."""
+    """One node of each role. All are in the same state, and n1 and n2 stay healthy."""
 
     def __init__(self, sites):
         self.sites, self.bound, self.began = sites, None, 0
         self.nodes = dict(zip(ROLES, sites.everyone[2:], strict=True))
         # As on a full ext4, the log's segments stay writable, because their space is allocated.
         self.disk = Fault(built(sites.dir), sites.dir, 1, "ENOSPC", ".mdb:.tmp:.part", sticky=True)
-        sites.join_only(self.nodes[CACHE], sites.nodes[:2])
+        for role in CACHES:
+            sites.join_only(self.nodes[role], sites.nodes[:2])
 
     def start_stopped(self):
         for node in self.nodes.values():
