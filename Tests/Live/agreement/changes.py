@@ -46,6 +46,11 @@ class Step(NamedTuple):
     def scope(self):
         return self.stream, self.topic
 
+    @property
+    def edge(self):
+        """As `node`, but sometimes the site; for the changes that a site can make."""
+        return self.pick(["c1", "s1"], salt=1) if self.node == "c1" else self.node
+
     def pick(self, options, salt=0):
         """One of the options. Choices with different salts are independent."""
         return options[(self.number >> 10 * salt & 0x3FF) % len(options)]
@@ -69,7 +74,7 @@ def click(tenant, node, step):
 
 @change(3)
 def one_click(tenant, step):
-    click(tenant, step.node, step)
+    click(tenant, step.edge, step)
     tenant.model.add(step.who, *step.scope, opt_out_reason(step.stream))
 
 
@@ -224,7 +229,7 @@ def domain_rule(tenant, step):
 def sadd(tenant, step, members, replies):
     """Repeats the command, as a client would, until the reply matches the pattern."""
     command = ("SADD", f"{step.stream}:{step.topic}", *members)
-    with contextlib.closing(Resp(tenant.testbed.nodes[step.node].resp, tenant.key)) as client:
+    with contextlib.closing(Resp(tenant.testbed.nodes[step.edge].resp, tenant.key)) as client:
         eventually(lambda: re.match(replies, client.exchange([command])[0]), command, every=0.2)
     for who in set(members) & set(PEOPLE):
         tenant.model.add(who, *step.scope, "manual", counted=False)
@@ -309,7 +314,7 @@ def essential_link(tenant, step):
     if not tenant.model.exists(TRANSACTIONAL, "*"):
         return False
     tenant.set_essential(step.voter, True)
-    click(tenant, step.node, step._replace(stream=TRANSACTIONAL, topic="*"))
+    click(tenant, step.edge, step._replace(stream=TRANSACTIONAL, topic="*"))
     tenant.set_essential(step.voter, False)
     tenant.model.add(step.who, "*", "*", "unsubscribe")
 

@@ -193,6 +193,16 @@ def cache_node_scan(tenant, node):
     return post_batches(tenant, "c2", "/v1/check", strangers)
 
 
+@reader(every=1)
+def site(tenant, _):
+    return check_one(tenant, "s1")
+
+
+@reader(every=8)
+def site_scan(tenant, _):
+    return post_batches(tenant, "s1", "/v1/check", strangers)
+
+
 def mail_questions(tenant):
     """Each address with its stream and topic as Postfix names them."""
     return [(who, f"{tenant.name}@{stream}" + f"/{topic}" * (topic != "*"))

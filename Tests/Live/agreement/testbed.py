@@ -1,4 +1,4 @@
-"""The cluster that the sequences share: three voters, two cache nodes and an email provider."""
+"""The cluster that the sequences share: three voters, two cache nodes, a site and a provider."""
 
 import contextlib
 import http.server
@@ -12,8 +12,9 @@ from datetime import UTC, datetime
 from clock import shim
 from cluster import eventually, quell
 
-FLAGS = ["--mail-domain", "m.example.com", "--milter-listen", "127.0.0.1", "--busy-wait-us", "0"]
-VOTERS, CACHES = ["n1", "n2", "n3"], ["c1", "c2"]
+FLAGS = ["--mail-domain", "m.example.com", "--milter-listen", "127.0.0.1", "--busy-wait-us", "0",
+         "--site"]
+VOTERS, CACHES = ["n1", "n2", "n3"], ["c1", "c2", "s1"]
 DAY = 86_400
 DAYS_OFFLINE = 40
 """Longer than a pause, a soft bounce and the shortest retention period."""
@@ -48,7 +49,7 @@ class Testbed:
 
     def __init__(self, cluster):
         self.cluster = cluster
-        self.nodes = {node.name: node for node in cluster.nodes + cluster.caches}
+        self.nodes = {node.name: node for node in [*cluster.nodes, *cluster.caches, cluster.site]}
         self.days_ahead = 0
         self.clock = {}  # the environment that gives a process the cluster's time
         self.provider = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Provider)
