@@ -79,7 +79,7 @@ export class Pool {
     this.#renewsAt = performance.now() + RENEWAL_MILLIS;
   }
 
-  /** Runs a request once fewer than `CONNECTIONS` use the agent, which counts none that dial. */
+  /** Limits the agent to `CONNECTIONS` requests. Its `maxSockets` ignores those still dialing. */
   async inTurn<T>(agent: Agent, run: () => Promise<T>): Promise<T> {
     const turns = this.#turns.get(agent) ?? { running: 0, waiting: [] };
     this.#turns.set(agent, turns);

@@ -200,7 +200,7 @@ final class Race
         return false;
     }
 
-    /** Once an address has got an attempt's request, closes its connections to the others. */
+    /** Once one rival has sent the request, closes the others, so that no second node gets it. */
     private function closeRivals(): void
     {
         foreach ($this->started as $index => $last) {
