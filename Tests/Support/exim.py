@@ -95,13 +95,14 @@ class Exim:
         (self.dir / "exim.conf").write_text(text)
 
     def run(self, *arguments, stdin=""):
-        self.execute("/var/lib/exim4/exim4", *arguments, stdin=stdin)
+        return self.execute("/var/lib/exim4/exim4", *arguments, stdin=stdin)
 
     def execute(self, *command, stdin=""):
         done = subprocess.run(
             ["unshare", "--mount", "sh", "-c", ENTER, self.dir, *command],
             input=stdin, capture_output=True, text=True, timeout=DEADLINE, check=False)
         assert done.returncode == 0, (done.stdout, done.stderr, self.log)
+        return done.stdout
 
     def send(self, sender, *recipients, headers=""):
         """Submits a message, and returns after its first delivery attempt."""

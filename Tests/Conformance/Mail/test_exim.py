@@ -117,7 +117,7 @@ def test_aliases_and_mailboxes(exim, sink, api):
     """A member who is listed twice, or beside one who is deferred, gets one copy."""
     ann, late, gone = address(), address(), address()
     (exim.dir / "aliases").write_text(f"all: {ann}, inner, ada, bob\ninner: {late}, {gone}, {ann}")
-    for one in (gone, "bob@example.com", "all@example.com"):
+    for one in (gone, "bob@example.com"):
         api.suppress(one)
     sink.moods = {late: b"450 later"}
     exim.send(NEWS, "all@example.com", ann, headers="List-Id: <all.example.com>\n")
@@ -127,6 +127,58 @@ def test_aliases_and_mailboxes(exim, sink, api):
     assert parsed(sink.mails[0].content).get_all("List-Id") == ["<all.example.com>"]
     assert (exim.dir / "spool" / "ada").read_text().count("List-Unsubscribe: ") == 1
     assert not (exim.dir / "spool" / "bob").exists()
+
+
+def test_an_alias_that_left_stops_its_mail(exim, sink, api):
+    ann = address()
+    (exim.dir / "aliases").write_text(f"old: {ann}\nouter: old\n")
+    api.suppress("old@example.com")
+    exim.send(NEWS, "old@example.com", "outer@example.com")
+    assert not sink.mails and not exim.queued
+    exim.send(NEWS, "old@example.com", ann)
+    exim.send("me@example.com", "old@example.com")
+    assert sink.recipients == [ann, ann]
+
+
+def test_each_spelling_gets_one_set_of_headers(exim, sink):
+    exim.send(NEWS, '"zed"@example.net', "Yan@EXAMPLE.net", '"ada"@example.com')
+    copies = [mail.content for mail in sink.mails] + [(exim.dir / "spool" / "ada").read_bytes()]
+    for name in (b"List-Unsubscribe", b"List-Unsubscribe-Post", b"List-Id", b"CFBL-Address"):
+        assert [copy.count(b"\n" + name + b": ") for copy in copies] == [1, 1, 1], name
+
+
+@pytest.mark.parametrize("sender, line", [
+    ('"news"@example.com', f"{NEWS} marketing/news"), (NEWS, f"{NEWS} Marketing/News"),
+    (NEWS, '"news"@example.com marketing/news')])
+def test_spellings_of_a_sender(exim, sink, api, sender, line):
+    ann, gone = address(), address()
+    api.suppress(gone)
+    (exim.etc / "quell" / "senders").write_text(line)
+    exim.send(sender, ann, gone)
+    assert sink.recipients == [ann] and not exim.queued
+
+
+def test_waiting_mail_holds_no_other_mail(exim, sink, own):
+    kim = address()
+    with Pretender(lambda _: None) as node:
+        exim.connect(node.url.removeprefix("http://"))
+        exim.send(NEWS, kim, "ada@example.com")
+        for sender in ("me@example.com", LOGIN):
+            exim.run("-odq", "-f", sender, kim, "ada@example.com", stdin="Subject: Hello\n\nHi\n")
+        exim.run("-q")
+    assert sorted(mail.sender for mail in sink.mails) == [LOGIN, "me@example.com"], exim.log
+    assert (exim.dir / "spool" / "ada").read_text().count("Subject: ") == 2
+    assert re.search(rf"(?m)^\S+ \S+ \S+ Quell: mail from {LOGIN} to {kim} leaves unch", exim.log)
+    exim.connect(own.node.http)
+    exim.run("-q")
+    assert sink.recipients == [kim] * 3 and link_of(sink.mails[2]) and not exim.queued, exim.log
+
+
+def test_a_batch_waits_for_a_silent_node_once(exim, sink):
+    with Pretender(lambda _: None) as node:
+        exim.connect(node.url.removeprefix("http://"))
+        exim.send(NEWS, address(), address(), address())
+    assert len(node.asked) == 1 and exim.log.count("Quell: no answer") == 3 and not sink.mails
 
 
 def test_unusual_addresses(exim, sink, api):
@@ -219,3 +271,50 @@ def test_what_fails_open(exim, sink, title):
         node.answer = lambda _: None
         exim.flush()
     assert (len(sink.mails), len(exim.queued)) == (leaves, not leaves), exim.log
+
+
+def test_a_rule_applies_to_the_members_of_an_alias(exim, sink):
+    ann = address()
+    (exim.dir / "aliases").write_text(f"all: {ann}\n")
+    answers = [decided(decision="deny", rule="consent"), decided()]
+    with Pretender(lambda asked: Last(answers.pop(0)(asked))) as node:
+        exim.connect(node.url.removeprefix("http://"))
+        exim.send(ORDERS, "all@example.com")
+    assert sink.recipients == [ann] and not answers
+
+
+@pytest.mark.slow
+def test_a_copy_that_waits_too_long_bounces_to_its_sender(exim, sink):
+    kim = address()
+    (exim.etc / "quell" / "senders").write_text("news@example.org misspelled\n")
+    config = exim.dir / "exim.conf"
+    config.write_text(config.read_text().replace("F,2h,15m; G,16h,1h,1.5; F,4d,6h", "F,1s,1s"))
+    exim.send("news@example.org", kim)
+    eventually(lambda: exim.run("-q") or (sink.mails and not exim.queued), "Exim gives up")
+    assert sink.recipients == ["news@example.org"]
+    assert f"generated from {kim}".encode() in sink.mails[0].content
+
+
+def test_the_guides_trial_of_a_suppressed_address(exim, api):
+    gone = address()
+    api.suppress(gone)
+    assert exim.run("-f", NEWS, "-bt", gone).endswith(f"mail to {gone} is discarded\n")
+    assert "transport = " in exim.run("-f", NEWS, "-bt", address())
+
+
+def test_a_retry_sends_only_the_copies_that_waited(exim, sink, own, api):
+    ann, late, gone = address(), address(), address()
+    (exim.dir / "aliases").write_text(f"all: {ann}, {late}, {gone}\n")
+
+    def answer(asked):
+        decision = "unknown" if asked.addresses[0] in (late, gone) else "allow"
+        return Last(decided(decision=decision)(asked))
+
+    with Pretender(answer) as node:
+        exim.connect(node.url.removeprefix("http://"))
+        exim.send(NEWS, "all@example.com", late)
+    assert sink.recipients == [ann]
+    api.suppress(gone)
+    exim.connect(own.node.http)
+    exim.run("-q")
+    assert sink.recipients == [ann, late] and not exim.queued, exim.log
