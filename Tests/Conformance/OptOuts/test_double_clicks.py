@@ -46,7 +46,8 @@ class Visitor:
         assert not self.script("return document.getAnimations().some(one => one.currentTime)")
 
     def stored(self):
-        return self.api.marks(self.reader)
+        """The records, without the history of consents, which appears some time after a write."""
+        return [{**mark, "consents": None} for mark in self.api.marks(self.reader)]
 
     def controls(self):
         return tuple(self.script(f"return {CONTROLS}.map(one => one.innerText)"))
