@@ -6,7 +6,6 @@ import functools
 import http.client
 import json
 import random
-import threading
 import time
 
 from api import FORM, ONE_CLICK
@@ -19,8 +18,8 @@ from .judge import OTHER
 PATIENCE_SECONDS = 8
 """A node responds within 4 seconds, also if it must refuse."""
 LINKS_PER_ROUND = 600
-OVERLOAD_PATIENCE = [1] * 4 + [10] * 146
-"""The seconds after which each caller of an overloaded function at one node gives up."""
+OVERLOAD_CALLERS = 150
+"""At each node. One thread drives them, because hundreds would starve the other clients."""
 NO_RESPONSE = Answer(0, [], b"no response")
 IDLE = collections.defaultdict(collections.deque)
 """The open connections to each process. A TLS handshake costs more than ten requests."""
@@ -55,22 +54,32 @@ def close_connections():
 @contextlib.contextmanager
 def overloading(nodes, path):
     """Within the block, many callers at each node repeat a request, whatever its response."""
-    # Threads start slowly once the first ones have loaded the machine.
-    have_started = threading.Event()
-
-    def repeat(connection):
-        have_started.wait(PATIENCE_SECONDS)
+    def repeat(callers):
+        callers.rotate()
+        caller = callers[0]
         try:
-            exchange(connection, "GET", path)
+            if caller.sock and random.random() < 0.03:
+                caller.close()  # leaves unanswered
+            elif caller.sock:
+                caller.getresponse().read()
+            caller.request("GET", path)
         except (OSError, http.client.HTTPException):
-            connection.close()
-            outlast(1)
+            caller.close()
+            outlast(0.1)
 
     with contextlib.ExitStack() as stack:
-        callers = [stack.enter_context(contextlib.closing(Dialed(*split(node.http), timeout=wait)))
-                   for node in nodes for wait in OVERLOAD_PATIENCE]
-        with repeating([functools.partial(repeat, caller) for caller in callers], 0.1):
-            have_started.set()
+        crowds = [collections.deque(
+            stack.enter_context(contextlib.closing(
+                Dialed(*split(node.http), timeout=PATIENCE_SECONDS)))
+            for _ in range(OVERLOAD_CALLERS)) for node in nodes]
+        for crowd in crowds:
+            with contextlib.suppress(OSError):  # the node may have another fault
+                for caller in crowd:  # first, because handshakes are slow under the load
+                    caller.connect()
+        for caller in (caller for crowd in crowds for caller in crowd if caller.sock):
+            with contextlib.suppress(OSError):
+                caller.request("GET", path)
+        with repeating([functools.partial(repeat, crowd) for crowd in crowds], 0.001):
             yield
 
 
