@@ -31,12 +31,17 @@ public struct Lane: Equatable, Sendable {
         Lane(work: .call, group: tenant, queue: function)
     }
 
-    /// A call whose tenant is not proved yet; a claim divides only the function's own share.
+    /// A call whose tenant is not proved yet; the tenant is the one that its URL names.
+    ///
+    /// All such calls of a function form one group, so a false claim wins no more time.
     public static func call(of function: UInt64, claiming tenant: UInt64) -> Lane {
         Lane(work: .call, group: function, queue: tenant)
     }
 
     var isLong: Bool { work == .batch || work == .call }
+
+    fileprivate static let longKey: UInt64 = 1
+    fileprivate var topKey: UInt64 { isLong ? Lane.longKey : 0 }
 
     /// The lane of the same request if it is large.
     var forBatch: Lane { work == .request ? Lane(work: .batch, group: group, queue: 0) : self }
@@ -46,9 +51,9 @@ public struct Lane: Equatable, Sendable {
 struct Backlog<Item> {
     private final class Branch {
         let key: UInt64
-        /// The time that the branch has used and not yet paid for by passing a turn.
+        /// The time that the branch has used. Each turn that it skips subtracts one turn's time.
         var usedNanos: UInt64 = 0
-        /// In the order of their turns. An empty one stays until it has paid.
+        /// In the order of their turns. An empty one stays until its used time is below one turn.
         var branches: [Branch] = []
         /// Only at the lowest level.
         var queue: RequestQueue<Item>?
@@ -88,16 +93,19 @@ struct Backlog<Item> {
 
     /// The queues of function calls.
     var callQueues: [RequestQueue<Item>] {
-        (root.find(1)?.branches ?? []).flatMap(\.branches).compactMap(\.queue).filter(\.hasCalls)
+        let groups: [Branch] = root.find(Lane.longKey)?.branches ?? []
+        return groups.flatMap(\.branches).compactMap(\.queue).filter(\.hasCalls)
     }
 
-    func contains(_ lane: Lane) -> Bool {
-        root.find(lane.isLong ? 1 : 0)?.find(lane.group)?.find(lane.queue)?.isEmpty == false
+    func queue(of lane: Lane) -> RequestQueue<Item>? {
+        root.find(lane.topKey)?.find(lane.group)?.find(lane.queue)?.queue
     }
+
+    func contains(_ lane: Lane) -> Bool { queue(of: lane)?.isEmpty == false }
 
     func append(_ item: Item, to lane: Lane, nowNanos: UInt64) {
         let leaf: Branch =
-            root.findOrAdd(lane.isLong ? 1 : 0).findOrAdd(lane.group).findOrAdd(lane.queue)
+            root.findOrAdd(lane.topKey).findOrAdd(lane.group).findOrAdd(lane.queue)
         if leaf.queue == nil { leaf.queue = RequestQueue(hasCalls: lane.work == .call) }
         leaf.queue?.append(item, nowNanos: nowNanos)
     }

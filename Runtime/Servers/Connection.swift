@@ -47,16 +47,16 @@ class Connection: StreamOwner {
     private var farewell = BodyClock(now: 0)
     private var watch = StallWatch()
     /// Bytes of an unfinished request that the server has counted, and on whose account.
-    private var kept = 0
+    private(set) final var kept = 0
     private var payer: Payer?
     /// The current request's share of the process's memory.
     final var reservation: MemoryBudget.Reservation?
-    /// That of the response that is still being sent.
+    /// The previous request's share, until its response has been sent.
     private var responseReservation: MemoryBudget.Reservation?
     /// The current request is a queued function call, which runs even if its caller resets.
-    private(set) final var hasKeptCall: Bool = false
-    /// The stream has ended, and the connection keeps its seat for that call.
-    private var isOrphaned: Bool = false
+    private(set) final var hasQueuedCall: Bool = false
+    /// The stream has ended, but the connection has its seat until that call has run.
+    private var hasStreamEnded: Bool = false
 
     /// Takes a seat; `answerBytes` is the most that one turn may add to a full queue of answers.
     init(_ home: Server, _ place: Place, _ stream: Stream, answerBytes: Int) {
@@ -76,8 +76,8 @@ class Connection: StreamOwner {
     var lane: Lane { .request(of: 0) }
 
     /// Notes that the request waits in a queue of function calls.
-    func keepCall() {
-        hasKeptCall = true
+    func queueCall() {
+        hasQueuedCall = true
         if hasPeerFinished { home.mustReviewCalls = true }
     }
 
@@ -138,6 +138,9 @@ class Connection: StreamOwner {
         home.list(self)
     }
 
+    /// Stops counting the connection toward its peer's limit, so that the peer can still connect.
+    final func leavePeer() { home.discount(&place) }
+
     /// Notes that the server has taken the connection out of its queue.
     final func unlist() { isListed = false }
 
@@ -187,7 +190,7 @@ class Connection: StreamOwner {
 
     /// The request is answered, or never will be.
     final func keepNothing() {
-        hasKeptCall = false
+        hasQueuedCall = false
         if reservation != nil { responseReservation = reservation.take() }
         if kept > 0 { _ = home.keeps(0, insteadOf: &kept, of: payer) }  // less is always possible
     }
@@ -195,7 +198,7 @@ class Connection: StreamOwner {
     /// Sends the answers since the last flush in one write, or the next part of a large one.
     final func flush() {
         isDirty = false
-        if isOrphaned, !hasKeptCall { return finish() }
+        if hasStreamEnded, !hasQueuedCall { return finish() }
         guard !stream.isClosing else { return giveBack() }
         let end: Int = min(output.count, flushedBytes + Limits.writeBytesPerTurn)
         write(flushedBytes..<end)
@@ -236,10 +239,10 @@ class Connection: StreamOwner {
         abandon()
     }
 
-    /// Closes the connection now, and drops a call that it has kept.
+    /// Closes the connection now, and drops its queued call.
     final func close() {
-        hasKeptCall = false
-        if isOrphaned { finish() } else { stream.close() }
+        hasQueuedCall = false
+        if hasStreamEnded { finish() } else { stream.close() }
     }
 
     /// Closes a connection that owes no response.
@@ -338,7 +341,7 @@ class Connection: StreamOwner {
 
     final func streamFinished(_ stream: Stream) {
         hasPeerFinished = true
-        if hasKeptCall { home.mustReviewCalls = true }
+        if hasQueuedCall { home.mustReviewCalls = true }
         if phase == .leaving {
             if hasShutDown { closeIfDone() }
         } else if isOwedBytes {
@@ -359,8 +362,8 @@ class Connection: StreamOwner {
         endHandshake(nil)
         output.removeAll(keepingCapacity: true)
         flushedBytes = 0
-        guard hasKeptCall else { return finish() }
-        (isOrphaned, hasPeerFinished, home.mustReviewCalls) = (true, true, true)
+        guard hasQueuedCall else { return finish() }
+        (hasStreamEnded, hasPeerFinished, home.mustReviewCalls) = (true, true, true)
         // A call that waited for its caller to read earlier responses is in no queue.
         if phase == .ready { list() }
         home.wake()
@@ -368,7 +371,7 @@ class Connection: StreamOwner {
 
     /// Frees the seat, once the stream has ended.
     private func finish() {
-        isOrphaned = false
+        hasStreamEnded = false
         phase = .leaving
         output.removeAll(keepingCapacity: true)
         giveBack()

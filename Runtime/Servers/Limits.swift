@@ -70,8 +70,8 @@ enum Limits {
     /// no more than a slow call does.
     static let backlogChargeNanos: UInt64 = 1_000_000_000
 
-    /// Nanoseconds for which the newest call goes first after a caller has left. A caller that
-    /// then waits for a whole queue of patient ones still stays below `overdueCallNanos`.
+    /// Nanoseconds for which the newest call goes first after a caller has left. It is far
+    /// below `overdueCallNanos`, so one impatient caller gets no patient one refused.
     static let newestFirstNanos: UInt64 = 5_000_000_000
 
     /// Nanoseconds after which a call is refused while newer ones go first: beyond the timeouts of
@@ -84,6 +84,10 @@ enum Limits {
 
     /// One of so many calls is that of a departed caller, so that those run under lasting load too.
     static let callsPerDepartedCall: Int = 16
+
+    /// The calls of departed callers may hold this part of `unfinishedBytes`: 16 MiB. Beyond that,
+    /// their queues take no more large bodies, and other requests still have room.
+    static let departedBytesDivisor: Int = 4
 
     /// Bytes of memory from which a batch is large: a body of 64 KiB, or 170 prepared messages.
     static let largeBatchBytes: Int = 256 << 10

@@ -58,9 +58,10 @@ public final class MemoryBudget: Sendable {
         return reserved.withLock { all in
             if all.totalBytes == 0 { all.idleBytes = used }
             // The last part is kept for other tenants, and for the usual batches of this one.
-            let isModest: Bool =
+            let mayUseLastPart: Bool =
                 all.byTenant[tenant, default: 0] == own || wanted <= Limits.modestBatchBytes
-            let percent: Int = isModest ? Limits.modestMemoryPercent : Limits.burstMemoryPercent
+            let percent: Int =
+                mayUseLastPart ? Limits.modestMemoryPercent : Limits.burstMemoryPercent
             let expected: Int = max(all.idleBytes + all.totalBytes, used) + wanted - own
             guard all.totalBytes == own || expected <= limitBytes / 100 * percent else {
                 return false

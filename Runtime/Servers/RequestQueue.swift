@@ -10,7 +10,7 @@ final class RequestQueue<Item> {
     /// Only the queues of function calls are reviewed, and so change their order.
     let hasCalls: Bool
     private var connected: ArraySlice<(item: Item, sinceNanos: UInt64)> = []
-    private var departed: ArraySlice<Item> = []
+    private(set) var departed: ArraySlice<Item> = []
     private var newestFirstUntilNanos: UInt64 = 0
     private var servedCount: Int = 0
 

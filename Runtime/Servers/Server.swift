@@ -86,6 +86,8 @@ struct Place {
     var peer: PeerKey?
     /// The peer's word on its clients is believed.
     var isProxy = false
+    /// False once the peer has left, while its call still waits.
+    var countsForPeer: Bool = true
 }
 
 /// Names one request of one connection of one server; a plain value.
@@ -124,6 +126,8 @@ public class Server: ListenerOwner {
     private(set) final var backlog: Backlog<Connection> = Backlog()
     /// Whether the next turn looks at the waiting function calls.
     final var mustReviewCalls: Bool = false
+    /// The bodies of departed callers' calls have taken all the room that they may.
+    private(set) final var hasManyDepartedBytes: Bool = false
     private var dirtied: [Connection] = []
     private var spare: [[UInt8]] = []
     private var unfinishedBytes = 0
@@ -246,6 +250,11 @@ public class Server: ListenerOwner {
         peers[peer] = count > 1 ? count - 1 : nil
     }
 
+    final func discount(_ place: inout Place) {
+        if place.countsForPeer { discount(place.peer) }
+        place.countsForPeer = false
+    }
+
     /// The proxy has named its client: from now on the connection is the client's.
     ///
     /// - Returns: false if that client has its share.
@@ -296,7 +305,8 @@ public class Server: ListenerOwner {
         handshakes?.deliver(on: self)
         if mustReviewCalls {
             mustReviewCalls = false
-            reviewCalls(keepingDeparted: bounds.connections / 2)
+            let bytes: Int = reviewCalls(keepingDeparted: bounds.connections / 2)
+            hasManyDepartedBytes = bytes > bounds.unfinishedBytes / Limits.departedBytesDivisor
         }
         guard !ready.isEmpty else { return }
         var arrivals: [Connection] = []
@@ -309,7 +319,7 @@ public class Server: ListenerOwner {
             if mustWait || !backlog.isEmpty {
                 let lane: Lane = connection.isBatch ? connection.lane.forBatch : connection.lane
                 if mustWait || lane.isLong || backlog.contains(lane) {
-                    if lane.work == .call { connection.keepCall() }
+                    if lane.work == .call { connection.queueCall() }
                     backlog.append(connection, to: lane, nowNanos: loop.clock.nanoseconds())
                     continue
                 }
@@ -424,7 +434,7 @@ extension Server {
         traffic.open -= 1
         slots[Int(place.slot)] = nil
         freeSlots.append(place.slot)
-        discount(place.peer)
+        if place.countsForPeer { discount(place.peer) }
     }
 
     /// Notes that a connection has something to serve; once until its turn.
@@ -469,6 +479,7 @@ extension Server {
         guard let budget = bounds.memory, bytes >= Limits.largeBatchBytes else { return true }
         if reservation == nil { reservation = MemoryBudget.Reservation(in: budget, for: tenant) }
         if reservation?.grow(to: bytes) == true { return true }
+        reservation = nil  // at once, so that the next batch of this turn may fit
         traffic.overMemory += 1
         return false
     }

@@ -57,7 +57,7 @@ package final class JobQueue {
         for case let job as any Job in next {
             turn += 1
             (job.lastTurn, lastTurns[job.tenant]) = (turn, turn)
-            // A job that ends may have left its exchange to another.
+            // A `ColdRun` that ends may have queued a `PausedRun` for the same request.
             if job.step(on: worker), jobs[job.exchange] === job { jobs[job.exchange] = nil }
             if slice.isOver { break }
         }

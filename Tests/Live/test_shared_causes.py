@@ -3,6 +3,8 @@
 import contextlib
 import json
 import os
+import socket
+import struct
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -11,6 +13,7 @@ import pytest
 import dial
 from api import Api, one_click
 from cluster import DEADLINE, address, call, eventually, quell, raw, replaced, split
+from configured import ACME
 from edge.sites import Sites
 from fn import admin
 from mails import hand
@@ -163,6 +166,23 @@ def test_a_hanging_challenge_holds_up_no_other_request(with_mounts, tmp_path):
         caller.sendall(f"GET {CHALLENGES}works HTTP/1.1\r\nHost: a\r\n\r\n".encode())
         eventually(lambda: is_waiting(node), "a read that hangs")
         assert node.stop() == 0
+
+
+def test_a_client_may_reset_its_request_for_a_challenge(with_mounts, tmp_path):
+    node = with_mounts()
+    host, port = split(node.http)
+    port += ACME
+    node.stop()
+    node.run(command=["unshare", "--mount", *node.command, "--acme-dir", str(tmp_path / "www"),
+                      "--acme-listen", host], env={"QUELL_ACME_PORT": str(port)})
+    (tmp_path / "www").mkdir()
+    with hanging(node, tmp_path / "www"), dial.connect(host, port) as caller:
+        caller.sendall(f"GET {CHALLENGES}a HTTP/1.1\r\nHost: a\r\n\r\n".encode())
+        eventually(lambda: is_waiting(node), "a read that hangs")
+        caller.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        caller.close()
+        assert_takes_clicks(node)
+    assert node.stop() == 0
 
 
 def test_a_hanging_review_folder_stops_no_mailed_opt_out(with_mounts, tmp_path):

@@ -61,8 +61,8 @@ final class HTTPConnection: Connection {
         return lane.work == .call && framing.isAtBody ? .request(of: 0) : lane
     }
 
-    override func keepCall() {
-        super.keepCall()
+    override func queueCall() {
+        super.queueCall()
         settle()  // reading may have paused, and only a read shows that the caller has left
     }
 
@@ -72,7 +72,7 @@ final class HTTPConnection: Connection {
         if body != .none { offerBody() }
         if sending != .none { tellDrained() }
         var budget = Limits.requestsPerTurn
-        while phase == .ready, !stream.isClosing || hasKeptCall {
+        while phase == .ready, !stream.isClosing || hasQueuedCall {
             // A reader that does not read is served no further; `streamDrained` lists it again.
             if stream.queuedBytes > Limits.writeQueueBytes { return }
             let isLate: Bool = budget < Limits.requestsPerTurn && slice.isOver
@@ -318,6 +318,7 @@ final class HTTPConnection: Connection {
     }
 
     private func hasRoomForBody() -> Bool {
+        guard !joinsFullQueue else { return false }
         let bytes: Int = framing.expectedBytes
         let copies: Int = isBudgeted ? bytes * Limits.bodyCopiesCount : 0
         return keeps(bytes, of: payer) && server.reserve(copies, in: &reservation, for: payer ?? 0)

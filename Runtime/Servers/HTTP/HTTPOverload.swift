@@ -18,7 +18,9 @@ public enum OverloadEvent: Sendable {
 
 extension Server {
     /// Finds the callers that have left, and those that have waited too long.
-    final func reviewCalls(keepingDeparted mostCount: Int) {
+    ///
+    /// - Returns: the bytes that the calls of departed callers hold.
+    final func reviewCalls(keepingDeparted mostCount: Int) -> Int {
         let queues: [RequestQueue<Connection>] = backlog.callQueues
         let now: UInt64 = loop.clock.nanoseconds()
         for queue in queues {
@@ -37,6 +39,17 @@ extension Server {
             (dropped as? HTTPConnection)?.report(.dropped)
             dropped?.close()
         }
+        var bytes: Int = 0
+        for connection in queues.lazy.flatMap(\.departed) {
+            connection.leavePeer()
+            bytes += connection.kept
+        }
+        return bytes
+    }
+
+    /// The waiting function calls whose callers have left.
+    public final var departedCallsCount: Int {
+        backlog.callQueues.reduce(0) { $0 + $1.departedCount }
     }
 }
 
@@ -65,6 +78,15 @@ extension HTTPConnection {
         endExchange(isLast: isLast)
         if phase == .ready { list() }
         settle()
+    }
+
+    /// Whether a large body would join a queue whose departed callers already hold too much.
+    var joinsFullQueue: Bool {
+        guard server.hasManyDepartedBytes, framing.expectedBytes > Limits.unfinishedFreeBytes
+        else { return false }
+        let bytes: [UInt8] = input  // shared, not copied
+        let lane: Lane = server.service.lane(head: framing.head, bytes: bytes.span)
+        return server.backlog.queue(of: lane)?.departedCount ?? 0 > 0
     }
 
     /// The status for a request whose body the server has no room for.

@@ -78,7 +78,7 @@ struct PeerTarget {
 final class PeerDial: StreamOwner {
     let address: [UInt8]
     let port: Int
-    /// When a connection must have come about; a look-up has the resolver's own bounds.
+    /// When a connection must have come about.
     var deadline: UInt64 = .max
     /// The IP address that is being dialed; nil while the dial waits for a lookup.
     var host: String?

@@ -77,6 +77,8 @@ final class ChallengeService: HTTPService {
         return .later
     }
 
+    func abandoned(_ exchange: Exchange) { requests.removeAll { $0.exchange == exchange } }
+
     /// Answers the requests that have waited too long; their reads keep their threads.
     func refuseOverdue(now: RunningTime) {
         while let oldest: Request = requests.first, oldest.deadline.hasPassed(at: now) {

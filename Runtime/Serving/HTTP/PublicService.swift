@@ -84,7 +84,8 @@ final class PublicService: HTTPService {
             }
         }
         return switch route {
-        // A tenant's links have room of their own, which its batches and webhooks cannot use up.
+        // A tenant's links pay under another number, the complement of its ID, so that its batches
+        // and webhooks cannot use up their room.
         case .optOut: .whole(limit: Limits.optOutBodyBytes, payer: payer.map { ~$0 })
         case .check, .prepare, .observe, .links, .people, .importOrder, .fillAddresses:
             .whole(limit: NodeAPI.Limits.batchBodyBytes, payer: payer, isBatch: true)

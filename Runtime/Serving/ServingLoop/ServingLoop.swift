@@ -312,6 +312,12 @@ final class ServingLoop: Turn {
         case .drain:
             isDraining = true
             http.feed.followers.isEnding = true
+            if let count = httpServer?.departedCallsCount, count > 0 {
+                live.log.warning(
+                    "stopping while function calls of departed callers wait; some may not run",
+                    ["calls": "\(count)"]
+                )
+            }
             for server in servers { server.drain() }
         }
     }

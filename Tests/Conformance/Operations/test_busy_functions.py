@@ -198,3 +198,22 @@ def test_departed_calls_are_dropped_only_beyond_half_of_the_connections(hook):
         return [result["decision"] for result in api.check_many(people)].count("deny")
     eventually(lambda: stored() + overload(node, "dropped") == 80, "every call is accounted for")
     assert 45 <= stored() < 60
+
+
+def test_departed_calls_leave_room_for_other_large_bodies(hook):
+    node = hook.node
+    path, body, headers = hook.request("basic", hook.call_work)
+    large = body + b" " * 500_000
+    waiting = long_queue(hook, lambda _: (path, body, headers))
+    leaving = [send(node, path, large, headers) for _ in range(50)]
+    for link in leaving:
+        link.close()
+
+    def status():
+        link = send(node, path, b"",
+                    {**headers, "Content-Length": "9000", "Expect": "100-continue"})
+        with contextlib.closing(link):
+            return int(link.sock.recv(12).split()[1])
+    eventually(lambda: status() == 503, "the function's queue takes no more large bodies")
+    assert len(Api(node, hook.key).check_many([address() for _ in range(500)])) == 500
+    assert ran_at(waiting[3])
