@@ -290,6 +290,15 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes, int has_crypto) 
     return 0;
 }
 
+/* Lets `check` replace the pending exception, if the handler itself has returned a value. */
+static void check_result(JSValueConst promise, JSValueConst check) {
+    if (!JS_IsObject(check) || JS_PromiseState(context, promise) != JS_PROMISE_FULFILLED) return;
+    JSValue error = JS_GetException(context), value = JS_PromiseResult(context, promise);
+    if (JS_IsException(JS_Call(context, check, JS_UNDEFINED, 1, &value))) return;
+    JS_Throw(context, error);
+}
+
+/* A failure frees nothing, because the host then discards the instance. */
 static int answer_request(void) {
     JSValue begun = JS_Call(context, dispatch, JS_UNDEFINED, 0, NULL);
     if (JS_IsException(begun)) {
@@ -300,7 +309,10 @@ static int answer_request(void) {
         return THREW;
     }
     JSValue value = settled(context, JS_DupValue(context, element(context, begun, 0)));
-    if (JS_IsException(value)) return THREW;
+    if (JS_IsException(value)) {
+        check_result(element(context, begun, 0), element(context, begun, 2));
+        return THREW;
+    }
     /* Only now have all jobs run, including those that the handler did not await. */
     call.response_bytes = RESPONSE_HEADER_BYTES;
     JSValueConst write = element(context, begun, 1);

@@ -101,6 +101,8 @@ bool has_prototype(JSContext *context, JSValueConst value, JSValueConst prototyp
 /* Borrows the properties of an ordinary object, and returns their number; -1 if there are too many,
  * or one is not enumerable data. */
 int entries(JSContext *context, JSValueConst object, Entry *into, int most);
+/* The bytes of any typed array; NULL after an exception. */
+const uint8_t *viewed_bytes(JSContext *context, JSValueConst value, size_t *length);
 /* The bytes of a Uint8Array or an ArrayBuffer, or NULL. Only the second function then throws. */
 const uint8_t *plain_bytes(JSContext *context, JSValueConst value, size_t *length);
 const uint8_t *required_bytes(JSContext *context, JSValueConst value, size_t *length);

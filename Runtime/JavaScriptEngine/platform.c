@@ -127,6 +127,26 @@ static void release(JSMallocState *state, void *block) {
     *list = block;
 }
 
+/* `realloc` extends the heap's last block only into memory that the heap has already. Otherwise it
+ * copies the block, and needs room for both. Whether a growing array or string fits would then
+ * depend on where a page happens to end. This enlarges the heap first. */
+static void make_room_behind(void *block, size_t before, size_t bytes) {
+    /* More than `malloc` keeps for itself at the end of the heap. */
+    enum { MARGIN_BYTES = 128 };
+    size_t room = (uintptr_t)sbrk(0) - (uintptr_t)block;
+    if (bytes < before + MARGIN_BYTES || room >= bytes + MARGIN_BYTES) return;
+    /* `malloc` enlarges the heap only when no gap is left that holds the piece. */
+    void *volatile *pieces = NULL, *volatile *piece;
+    while ((uintptr_t)pieces < (uintptr_t)block && (piece = malloc(bytes - before))) {
+        *piece = (void *)pieces;
+        pieces = piece;
+    }
+    while ((piece = pieces)) {
+        pieces = *piece;
+        free((void *)piece);
+    }
+}
+
 static void *resize(JSMallocState *state, void *block, size_t bytes) {
     if (bytes == 0) {
         release(state, block);
@@ -142,6 +162,7 @@ static void *resize(JSMallocState *state, void *block, size_t bytes) {
         release(state, block);
         return larger;
     }
+    make_room_behind(block, before, bytes);
     void *moved = realloc(block, bytes);
     if (moved) {
         state->malloc_count--;

@@ -78,7 +78,7 @@ JSValue utf8_of(JSContext *context, JSValueConst value) {
 /* decode(bytes, fatal): with `fatal`, an invalid sequence throws. */
 NATIVE(decode) {
     size_t length;
-    const uint8_t *bytes = required_bytes(context, arguments[0], &length);
+    const uint8_t *bytes = viewed_bytes(context, arguments[0], &length);
     if (!bytes) return JS_EXCEPTION;
     if (JS_ToBool(context, arguments[1]) && invalid_sequences(bytes, length) > 0) {
         return JS_ThrowTypeError(context, "invalid UTF-8");

@@ -76,16 +76,19 @@ Text short_text(JSContext *context, JSValueConst value, int most) {
     return JS_VALUE_GET_INT(length) > most ? (Text){context} : text_of(context, value);
 }
 
-const uint8_t *plain_bytes(JSContext *context, JSValueConst value, size_t *length) {
-    JSClassID id = JS_GetClassID(value);
-    if (id == buffer_class) return JS_GetArrayBuffer(context, length, value);
-    if (id != bytes_class) return NULL;
+const uint8_t *viewed_bytes(JSContext *context, JSValueConst value, size_t *length) {
     size_t offset, total;
     JSValue buffer = JS_GetTypedArrayBuffer(context, value, &offset, length, NULL);
     if (JS_IsException(buffer)) return NULL;
     const uint8_t *bytes = JS_GetArrayBuffer(context, &total, buffer);
     JS_FreeValue(context, buffer);
     return bytes ? bytes + offset : NULL;
+}
+
+const uint8_t *plain_bytes(JSContext *context, JSValueConst value, size_t *length) {
+    JSClassID id = JS_GetClassID(value);
+    if (id == buffer_class) return JS_GetArrayBuffer(context, length, value);
+    return id == bytes_class ? viewed_bytes(context, value, length) : NULL;
 }
 
 const uint8_t *required_bytes(JSContext *context, JSValueConst value, size_t *length) {

@@ -11,7 +11,7 @@ import struct
 import pytest
 
 from bare_engine import ENGINE, FORWARD, HTTP, LINK, ROOT, Script, body_of, pairs, request
-from engine_memory import CASES, fits, most
+from engine_memory import BODIES, CASES, fits, fitting_bodies, most
 
 RELEASED = os.environ.get("QUELL_RELEASED_ENGINE")
 FIRST, COUNT = map(
@@ -52,7 +52,7 @@ def random_fields(group, seed, kind):
 
 @pytest.mark.parametrize("group", [
     "json", "lists", "bytes", "urls", "queries", "headers", "responses", "btoa", "atob", "hashes",
-    "replaced", "globals"])
+    "assigned", "replaced", "globals"])
 def test_values(group):
     scripts = engines(response_bytes=524_288)
     for seed in range(FIRST, FIRST + COUNT):
@@ -64,7 +64,7 @@ def test_values(group):
 
 @pytest.mark.parametrize("group,kind", [
     ("requests", HTTP), ("results", HTTP), ("suppressions", HTTP), ("pages", LINK),
-    ("deliveries", FORWARD)])
+    ("bodies", HTTP), ("rejections", HTTP), ("deliveries", FORWARD)])
 def test_answers(group, kind):
     """The whole response or the whole report of the exception, and the log."""
     scripts, answered = engines(kind), 0
@@ -91,3 +91,13 @@ def test_what_fitted_still_fits(name):
     fitted = most(RELEASED, name)
     assert fits(ENGINE, name, fitted)
     assert CASES[name][2] == pytest.approx(fitted, rel=0.03)
+
+
+@pytest.mark.parametrize("name", BODIES)
+def test_large_bodies_still_fit(name):
+    """Near the limit a body could fit although a smaller one did not, so this tries many sizes."""
+    known = BODIES[name][3]
+    sizes = known + random.Random(FIRST).sample(range(known[0] // 2, known[-1] * 5 // 4), COUNT)
+    fitted = fitting_bodies(RELEASED, name, sizes)
+    assert fitted
+    assert fitting_bodies(ENGINE, name, fitted) == fitted, f"QUELL_SEEDS={FIRST}:{COUNT}"

@@ -51,6 +51,12 @@ const body = () => pick([null, undefined, "", "é\ud800", "a".repeat(600) + rand
 const bytes = () => pick([new Uint8Array([1, 2, 3]), new Uint8Array([1, 2, 3]).subarray(1), "k",
   new ArrayBuffer(2), new DataView(new ArrayBuffer(1)), new Uint16Array(2), new Uint8Array()]);
 
+class OwnBytes extends Uint8Array {}
+const assigned = (message) => Object.assign(message, { body: pick([
+  null, undefined, "", "12 é", 0, 5, false, {}, [49, 306], { length: 1, 0: 49 }, html`1`,
+  new Uint8Array([48, 49]).subarray(1), new Uint8Array([49]).buffer, new OwnBytes([49]),
+  new Int8Array([49]), new Uint16Array([0x3231]), new DataView(new ArrayBuffer(1))]) });
+
 async function replacing(object, name, replace, use) {
   const original = object[name];
   object[name] = replace(original);
@@ -96,6 +102,11 @@ const values = {
       () => Response.json(pick([1, "é", {}, undefined]), init())])();
     return [made instanceof Own, { ...made }, [...made.clone().headers], await made.text(),
       made.bodyUsed];
+  },
+  async assigned() {
+    const message = assigned(pick([new Response("a"), new Request("/a")]));
+    const read = await message[pick(["text", "json", "bytes", "arrayBuffer", "clone"])]();
+    return [read, read?.constructor.name, read?.byteLength, message.bodyUsed];
   },
   btoa: () => btoa(
     text(["a", "\xff", "\x80", "\0", "bc".repeat(383), random(9) ? "" : "\u0100"], 6)),
@@ -161,6 +172,14 @@ const answers = {
       });
       return late;
     }])(),
+  bodies: () => assigned(new Response(pick([null, "a"]))),
+  rejections(request, env, ctx) {
+    if (random(3) === 0) Promise.reject(new Error("lost"));
+    if (random(4) === 0) ctx.waitUntil(pick([() => new Promise(() => {}), async () => ctx.link])());
+    const result = pick([undefined, "text", new Response(""), Response.json(1)]);
+    return pick([() => result, async () => result, async () => { throw result; },
+      () => ({ then: (give) => give(result) })])();
+  },
   suppressions(request, env, ctx) {
     const own = pick([ctx, ctx, Object.create(ctx), new Proxy(ctx, {})]);
     const tenant = () => pick(["shop", "", 5, "é".repeat(128), "t".repeat(255)]);
@@ -206,6 +225,7 @@ export default {
   },
   forward(change, env) {
     begin(change.seed);
+    if (random(9) === 0) Promise.reject(new Error("lost"));
     return pick([null, undefined, [], new Request("/a", { method: "PUT", body: "é" }), several(3,
       () => ({ path: "/b", headers: headerPairs(), json: [change, env], accept: [404] }))]);
   },

@@ -1,4 +1,6 @@
-"""Ways to fill a script's memory, and how much of each fitted into 12 pages in release 0.8.0."""
+"""Ways to fill a script's memory, and how much of each fitted in release 0.8.0."""
+
+import json
 
 from bare_engine import CHECK, FORWARD, HTTP, NotLoaded, Script, request
 
@@ -13,7 +15,7 @@ FUNCTIONS = ";".join(
     for n, name in enumerate(METHODS * 2))
 LARGE = "kept = new Uint8Array(16 * n)"
 OBJECTS = "for (let i = 0; i < n; i++) kept.push({ i, text: 'x' + i })"
-# Where the statement runs, the statement, and the largest n that fitted.
+# Where the statement runs, the statement, and the largest n that fitted into 12 pages.
 CASES = {
     "objects": ("fetch", OBJECTS, 1960),
     "one buffer": ("fetch", LARGE, 10144),
@@ -42,6 +44,23 @@ CASES = {
     "one buffer of a rule with the library": ("check", f"URL; {LARGE}", 10144),
     "one buffer of a forwarder": ("forward", LARGE, 10144),
 }
+# Bodies that make one array or string grow: how a script reads them, its pages, the body's value,
+# and values of n that fitted only because a page happened to end in the right place.
+BODIES = {
+    "numbers": ("await r.json()", 31, lambda n: [1] * n, [49_200]),
+    "numbers as text": ("JSON.parse(await r.text())", 31, lambda n: [1] * n, [49_200]),
+    "escapes as text": (
+        "JSON.parse(await r.text())", 40, lambda n: ["a\n" * n], [115_400, 129_000, 142_600]),
+}
+
+
+def fitting_bodies(engine, name, sizes):
+    """Those values of n for which the body fits."""
+    statement, pages, make, _ = BODIES[name]
+    source = f"export default{{async fetch(r){{{statement};return new Response()}}}}"
+    script = Script(source, engine, pages=pages, request_bytes=600_000)
+    return {n for n in sizes
+            if isinstance(script.call(request({3: json.dumps(make(n)).encode()})), bytes)}
 
 
 def fits(engine, name, n):

@@ -8,6 +8,8 @@ export function bytesOf(source: ArrayBuffer | ArrayBufferView): Uint8Array {
   return new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
 }
 
+export const isPlainBytes = (value: object): boolean => value.constructor === Uint8Array;
+
 export const copyOf = (source: ArrayBuffer | ArrayBufferView): Uint8Array =>
   natives.copy(source) ?? bytesOf(source).slice();
 

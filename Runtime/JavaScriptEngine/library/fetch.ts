@@ -1,7 +1,8 @@
 // Calls the `fetch` handler, for a request to /f/NAME/ or to an unsubscribe link.
 
-import { number } from "./abi";
+import { joined, number } from "./abi";
 import { ArgumentWarnings, statusNumber } from "./arguments";
+import { isPlainBytes } from "./encoding";
 import { Pair } from "./fields";
 import { Html } from "./html";
 import { ORIGIN, Request, Response } from "./http";
@@ -208,11 +209,22 @@ export function answerFetch(handler: FetchHandler, isLink: boolean): Begun {
   const ctx = natives.context<Context>(isLink ? new Link() : undefined);
   if (natives.requestWord(60) >>> 24 === 1) ctx._warnings = new ArgumentWarnings();
   const result = handler.fetch(natives.request(isLink), natives.environment(), ctx);
-  return [promiseOf(result), (response): void => writeAnswer(response, ctx)];
+  return [promiseOf(result), (response): void => writeAnswer(response, ctx), requireResponse];
+}
+
+function requireResponse(value: unknown): asserts value is Response {
+  if (!(value instanceof Response)) throw new TypeError("fetch must return a Response");
+}
+
+/** A script can assign anything to `body`. Each element of a list or a string gives one byte. */
+function assignedBytes(body: ArrayLike<number>): Uint8Array {
+  // The error of release 0.8.0. `joined` would turn such a value into an empty body.
+  if (Number.isNaN(Number(body.length))) throw new RangeError("out of bound");
+  return joined([body]);
 }
 
 function writeAnswer(response: unknown, ctx: Context): void {
-  if (!(response instanceof Response)) throw new TypeError("fetch must return a Response");
+  requireResponse(response);
   requireFinishedJobs();
   if (ctx._warnings) {
     natives.addField(1, "quell/warnings");
@@ -229,7 +241,9 @@ function writeAnswer(response: unknown, ctx: Context): void {
     else if (name !== "content-length") headers.push([name, value]);
   }
   natives.addField(1, type);
-  const bodyBytes = natives.addField(2, response.body ?? "");
+  const body = response.body ?? null;
+  const bodyBytes =
+    natives.addField(2, body === null ? "" : isPlainBytes(body) ? body : assignedBytes(body));
   if (ctx._link) addLinkFields(ctx._link, response, type);
   const staged = ctx._staged;
   if (staged.length > 0) natives.addSuppressions(staged);

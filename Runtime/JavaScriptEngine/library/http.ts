@@ -1,6 +1,6 @@
 // Request and Response, as the Fetch standard defines them, with whole bodies in place of streams.
 
-import { copyOf, withoutBOM } from "./encoding";
+import { copyOf, isPlainBytes, withoutBOM } from "./encoding";
 import { FieldsInit, FormData, Headers, Pair, parseQuery, URLSearchParams } from "./fields";
 import { Html } from "./html";
 import { decode, encode, natives } from "./natives";
@@ -54,6 +54,9 @@ export function extract(body: BodyInit): [Uint8Array | null, string?] {
   return [encode(String(text)), type];
 }
 
+/** A script can assign other things than bytes to `body`. */
+const sliced = (body: Uint8Array): Uint8Array => isPlainBytes(body) ? copyOf(body) : body.slice();
+
 class Body {
   readonly headers: Headers;
   body: Uint8Array | null;
@@ -73,13 +76,13 @@ class Body {
     return this.body ?? new Uint8Array();
   }
 
-  async bytes(): Promise<Uint8Array> { return copyOf(this._read()); }
-  async arrayBuffer(): Promise<ArrayBuffer> { return copyOf(this._read()).buffer; }
+  async bytes(): Promise<Uint8Array> { return sliced(this._read()); }
+  async arrayBuffer(): Promise<ArrayBuffer> { return sliced(this._read()).buffer; }
   async text(): Promise<string> { return withoutBOM(decode(this._read())); }
 
   async json(): Promise<unknown> {
     const bytes = this._read();
-    return (JSON.parse === parse ? natives.plainJSON(bytes) : undefined)
+    return (JSON.parse === parse && isPlainBytes(bytes) ? natives.plainJSON(bytes) : undefined)
       ?? JSON.parse(withoutBOM(decode(bytes)));
   }
 

@@ -2,9 +2,12 @@
 
 /**
  * A call that has begun. The engine runs all pending jobs, and passes the promise's value to
- * `write`, which writes the response or returns all of it.
+ * `write`, which writes the response or returns all of it. After an unhandled rejection it passes
+ * the value to `check` instead, and reports that function's exception if there is one.
  */
-export type Begun = [result: Promise<unknown>, write: (value: unknown) => Uint8Array | void];
+export type Begun = [
+  result: Promise<unknown>, write: (value: unknown) => Uint8Array | void,
+  check?: (value: unknown) => void];
 export type Dispatch = () => Begun;
 export type Bytes = Uint8Array | ArrayBuffer;
 type Pairs = [string, string][];

@@ -7,7 +7,7 @@ import pytest
 from api import Api
 from bare_engine import ENGINE
 from engine_fuzz import TARGETS, fuzz
-from engine_memory import CASES, fits
+from engine_memory import BODIES, CASES, fits, fitting_bodies
 from scripts import deploy, needs_engine, project
 
 pytestmark = needs_engine
@@ -22,6 +22,12 @@ def test_a_parser_agrees_with_its_reference(target):
 @pytest.mark.parametrize("name", CASES)
 def test_what_fitted_in_release_0_8_still_fits(name):
     assert fits(ENGINE, name, CASES[name][2])
+
+
+@pytest.mark.parametrize("name", BODIES)
+def test_a_large_body_that_fitted_in_release_0_8_still_fits(name):
+    sizes = BODIES[name][3]
+    assert fitting_bodies(ENGINE, name, sizes) == set(sizes)
 
 
 def test_a_webhook_stores_8000_opt_outs_in_one_call(fresh, tmp_path):
