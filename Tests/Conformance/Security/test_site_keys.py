@@ -141,14 +141,8 @@ def test_a_new_admin_key_keeps_revocations_and_a_restore_drops_site_keys(fresh, 
     assert listed(node) == {}
 
 
-def test_site_keys_need_format_9(fresh):
-    node = fresh(release=8).node
-    problem(admin(node.cluster, node, "POST", "/v1/site-keys", {"name": "tokyo"}), 409)
-
-
-@needs_released
-def test_a_site_joins_after_a_rolling_upgrade(fresh):
-    cluster, ada = fresh(nodes=3, program=RELEASED), address()
+def upgrade_and_add_a_site(cluster):
+    ada = address()
     token = Api(cluster.node).token(ada)
     for node in cluster.nodes:
         node.stop()
@@ -160,3 +154,12 @@ def test_a_site_joins_after_a_rolling_upgrade(fresh):
     site = site_node(cluster, "e1", add_site_key(cluster, "tokyo"))
     assert one_click(site, token).status == 200
     assert Api(site).decision(ada) == "deny"
+
+
+def test_a_site_joins_after_an_upgrade_from_format_8(fresh):
+    upgrade_and_add_a_site(fresh(nodes=3, release=8))
+
+
+@needs_released
+def test_a_site_joins_after_an_upgrade_from_a_release(fresh):
+    upgrade_and_add_a_site(fresh(nodes=3, program=RELEASED))
