@@ -75,7 +75,7 @@ def test_planted_faults_are_reported(networks, tmp_path, monkeypatch):
         tenant = seed.admins.current[0].listing.partition("=")[2]
         sites.home.admin("/v1/key-limits", tenant=tenant, name="app", rate_limit="700/s")
         seed.compare_at_rest()
-        assert len(findings[OVERTURNED]) == len(sites.everyone)
+        assert len(findings[OVERTURNED]) == len(sites.everyone) - 1  # not at the site
         assert findings[LOST] == [removed] and all(removed in text for text in findings[LATE])
         assert findings[MISSED] and not findings[UNHEALED]
         assert "n4, check" in findings[SPREAD][0]

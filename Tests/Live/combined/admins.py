@@ -168,12 +168,13 @@ class Admins:
     def compare(self, node):
         """Call this when the node has caught up."""
         rows = {}
-        for listing in {setting.listing for setting in self.settings}:
+        settings = [] if node is self.sites.site else self.settings  # a site refuses admin keys
+        for listing in {setting.listing for setting in settings}:
             answer = self.send(node, "GET", f"/v1/{listing}")
             assert answer.status == 200, answer
             listed, = answer.json().values()
             rows |= {(listing, row.get("name") or row["prefix"]): row for row in listed}
-        for setting in self.settings:
+        for setting in settings:
             value = rows.get((setting.listing, setting.name), {}).get(setting.member)
             if value not in setting.allowed | setting.late:
                 self.judge.find(OVERTURNED, f"{node.name} has {setting.member}={value} for "

@@ -186,7 +186,7 @@ class Clients:
         """An opt-out, its consent at another node, and sometimes a second opt-out."""
         mail, who = random.choice(self.sites.mails), address()
         first = self.suppress(entrance := random.choice(self.sites.everyone), mail, who)
-        if first.status != 200:
+        if first.status != 200 or entrance is self.sites.site:  # a site returns no ID
             return
         began, node = time.monotonic(), random.choice(self.sites.nodes)
         answer = request(node, "/v1/consents", mail.scope | {

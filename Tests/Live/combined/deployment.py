@@ -18,7 +18,8 @@ from scripts import FIXTURES
 
 BOUND = 10
 """The nodes' `staleness_bound` in seconds."""
-REGIONS = {"n1": "home", "n2": "home", "n3": "home", "n4": "asia", "c1": "asia", "c2": "america"}
+REGIONS = {"n1": "home", "n2": "home", "n3": "home", "n4": "asia", "c1": "asia", "c2": "america",
+           "s1": "america"}
 DATA_FILES = SEGMENTS + ":.mdb:.tmp:.part"
 
 
@@ -48,10 +49,10 @@ class SmallFunctions(Functions):
 
 
 class Deployment(Sites):
-    """Three voters, a replica and two cache nodes, with the settings that the guides advise."""
+    """Three voters, a replica, two cache nodes and a site, configured as the guides advise."""
 
     def __init__(self, folder, network, max_offline):
-        super().__init__(folder / "dev", network, "--staleness-bound", f"{BOUND}s")
+        super().__init__(folder / "dev", network, "--staleness-bound", f"{BOUND}s", "--site")
         self.folder, self.max_offline = folder, max_offline
         self.authority, self.backups = Authority(folder, days=(-365, 365)), folder / "backups"
         self.clocks, self.disks, self.stopped = {}, {}, set()
