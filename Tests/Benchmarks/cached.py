@@ -1,6 +1,7 @@
 """Row n: checks at a cache node, beside those at the node that it asks."""
 
 import dataclasses
+import functools
 import itertools
 import os
 import random
@@ -180,11 +181,43 @@ def denial_row(holder, cache):
         samples=[percentile(taken[at:at + each], 0.5) for at in range(0, OPT_OUTS, each)])
 
 
+def site_rows(session, site, cache, cases):
+    """The same checks at a node with a site key, beside a cache node with the cluster key."""
+    rates, rows = {}, []
+
+    def resp(node, case, _):
+        count = int(rates.get((node, case), 100_000) * session.seconds)
+        port, login = cluster.split(node.resp)[1], people.login(node)
+        rates[node, case] = redis_benchmark(port, case.marks, count, session.seconds, login)
+        return rates[node, case]
+
+    def http(node, _, requests):
+        return wrk(cluster.split(node.http)[1], requests, 50, session.seconds).rate
+
+    for case in cases:
+        persons = (map(people.address, range(2 * FEW)) if case.is_cached
+                   else people.sample(case.marks, MANY))
+        requests = checks(session, cache, f"site-{case.name}", persons)
+        for name, run in ("RESP SISMEMBER", resp), ("HTTP GET check", http):
+            sides = [functools.partial(run, node, case, requests) for node in (cache, site)]
+            for side in sides:
+                side()
+            asked = Asked(site, site.cluster.node)
+            measured = alternate(*sides, session.rounds, session.say)
+            rows.append(paired(
+                "n", f"{name}, {asked.since()['share']:.1%} hits, site | cache node", measured,
+                "k/s", ">= 0.95", lambda ratio: ratio >= 0.95, scale=1e-3))
+    return rows
+
+
 def cache_rows(session):
     """n: checks at a cache node of one loop beside its holder: hits, misses, Zipf's law."""
-    with session.nodes(1, "--loops", "1", caches=1) as (holder, cache):
+    flags = [] if rounds.is_beside else ["--site"]  # the other release may have no sites
+    with session.nodes(1, "--loops", "1", *flags, caches=1) as (holder, cache):
         people.load(holder, session.csv(session.marks), people.suppressed(session.marks))
         cases = [HITS, Case("misses", session.marks)]
+        site = holder.cluster.site
         return [
             *resp_rows(session, holder, cache, cases), *http_rows(session, holder, cache, cases),
-            crowd_row(session, holder, cache), denial_row(holder, cache)]
+            crowd_row(session, holder, cache), denial_row(holder, cache),
+            *(site_rows(session, site, cache, cases) if site else [])]

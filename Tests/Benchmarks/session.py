@@ -121,7 +121,7 @@ class Session:
         others; their folder is removed at the end.
         """
         bases = [self.block()]
-        while len(bases) < count + caches:
+        while len(bases) < count + caches + ("--site" in flags):
             bases.append(self.block())
             if bases[-1] != bases[-2] + 10:
                 bases = bases[-1:]
