@@ -172,10 +172,10 @@ def test_a_client_may_reset_its_request_for_a_challenge(with_mounts, tmp_path):
     node = with_mounts()
     host, port = split(node.http)
     port += ACME
+    (tmp_path / "www").mkdir()
     node.stop()
     node.run(command=["unshare", "--mount", *node.command, "--acme-dir", str(tmp_path / "www"),
                       "--acme-listen", host], env={"QUELL_ACME_PORT": str(port)})
-    (tmp_path / "www").mkdir()
     with hanging(node, tmp_path / "www"), dial.connect(host, port) as caller:
         caller.sendall(f"GET {CHALLENGES}a HTTP/1.1\r\nHost: a\r\n\r\n".encode())
         eventually(lambda: is_waiting(node), "a read that hangs")
