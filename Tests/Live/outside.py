@@ -10,6 +10,7 @@ from pathlib import Path
 
 import dial
 from cluster import DEADLINE, replaced, split
+from site_nodes import site_port
 
 POLL_SECONDS = 0.05
 
@@ -85,8 +86,9 @@ class NameServer(Service):
     def adopt(self, node, peers):
         """From its next start on, the node advertises a name, and joins these peers by theirs."""
         self.places[node.name] = split(node.http)[0]
-        names = [f"{one.name}.test:{split(one.entry['peer'])[1]}" for one in peers
-                 if one is not node]
+        places = {one.name: site_port(one) if node is node.cluster.site else one.entry["peer"]
+                  for one in peers if one is not node}
+        names = [f"{name}.test:{split(place)[1]}" for name, place in places.items()]
         command = replaced(node.command, "--join", ",".join(names))
         node.command = [
             "unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"',
