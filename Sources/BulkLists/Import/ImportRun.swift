@@ -66,12 +66,15 @@ package struct ImportRun {
                 throw Failure(.usage, "--domain-rules needs a newer node; upgrade it first")
             }
         }
+        // The journal of an earlier release lacks this field, and its import must keep its ID.
+        let choices: String = "\(options.choices)"
+            .replacing(", skipsNeverSubscribed: false", with: "")
         journal = ImportJournal(
             file: options.file,
             place: place,
             options: [
                 options.stream ?? "", options.topic, options.reason ?? "", options.column ?? "",
-                options.format?.rawValue ?? "", "\(options.choices)", "\(options.skipResubscribed)",
+                options.format?.rawValue ?? "", choices, "\(options.skipResubscribed)",
             ] + (options.refColumn.map { ["ref", $0] } ?? []) + (options.undo.map { [$0] } ?? []),
             build: options.build
         )
