@@ -70,13 +70,14 @@ public struct BounceClassifier: Sendable {
         // What they derive from 553 is arbitrary, so only the reply counts.
         if evidence.reply != 553 { evidence.add(reported, withWording: !evidence.has(.words)) }
         var found: BounceClass = evidence.classified(isStatusGuessed: isStatusGuessed)
-        if found == .hard || found == .unknown, !recipient.isEmpty,
-            BounceClassifier.blamesOtherHost(diagnostic, recipient: recipient)
-        {
+        if found == .unknown { found = presumed }
+        if found == .unknown, BounceClassifier.blamesRelay(diagnostic, recipient: recipient) {
             return .notAboutRecipient
         }
-        if found == .unknown { found = presumed }
         guard found == .hard else { return found }
+        if !recipient.isEmpty, BounceClassifier.blamesOtherHost(diagnostic, recipient: recipient) {
+            return .notAboutRecipient
+        }
         return isDoubtful(evidence, recipient) || isDoubtful(reported, recipient) ? .soft : .hard
     }
 

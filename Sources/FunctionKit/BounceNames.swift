@@ -11,8 +11,29 @@ extension BounceClassifier {
     ///   - recipient: the address, or a text that contains it.
     /// - Returns: false also if `recipient` has no address to compare.
     public static func blamesOtherHost(_ diagnostic: Span<UInt8>, recipient: Span<UInt8>) -> Bool {
+        blamesOtherHost(diagnostic, recipient, isExact: false)
+    }
+
+    /// Whether a bounce without another cause says that the sender's relay did not resolve.
+    ///
+    /// It is stricter than `blamesOtherHost`, and needs a mail server's exact wording. Gmail's "MX
+    /// lookup of" does not count, because it always names a recipient's domain.
+    public static func blamesRelay(_ diagnostic: Span<UInt8>, recipient: Span<UInt8>) -> Bool {
+        guard blamesOtherHost(diagnostic, recipient, isExact: true) else { return false }
+        for at in diagnostic.indices {
+            if diagnostic.end(of: "mx lookup of ", at: at) != nil { return false }
+            if diagnostic.end(of: "mx' lookup of ", at: at) != nil { return false }
+        }
+        return true
+    }
+
+    private static func blamesOtherHost(
+        _ diagnostic: Span<UInt8>,
+        _ recipient: Span<UInt8>,
+        isExact: Bool
+    ) -> Bool {
         for at in diagnostic.indices where diagnostic.beginsName(at) {
-            guard let place = diagnostic.failedHost(at: at) else { continue }
+            guard let place = diagnostic.failedHost(at: at, isExact) else { continue }
             let host: Span<UInt8> = diagnostic.extracting(place)
             var isOwn: Bool = !recipient.has(0x40)
             for sign in recipient.indices where recipient[sign] == 0x40 {
@@ -41,28 +62,31 @@ extension Span<UInt8> {
     fileprivate func beginsName(_ at: Int) -> Bool { at == 0 || !isInName(at - 1) }
 
     /// The host in a report of a failed lookup that begins at this position.
-    fileprivate func failedHost(at: Int) -> Range<Int>? {
+    fileprivate func failedHost(at: Int, _ isExact: Bool) -> Range<Int>? {
         // Postfix in three wordings, Sendmail, Exim plain and in JSON, Gmail, and qmail.
-        if let found = host(after: "name=", at: at, before: "type=") { return found }
-        if let found = host(after: "service error for ", at: at, before: ":") { return found }
-        if let found = host(after: "look up host ", at: at, before: ":") { return found }
-        if let found = host(after: "name server: ", at: at, before: ":") { return found }
-        if let found = host(after: "lookup of host \"", at: at, before: "") { return found }
-        if let found = host(after: "lookup of host \\\"", at: at, before: "") { return found }
-        if let found = host(after: "lookup of ", at: at, before: "responded") { return found }
-        return host(after: "host named ", at: at, before: "")
+        if let found = host(after: "name=", at, "type=", isExact) { return found }
+        if let found = host(after: "service error for ", at, ":", isExact) { return found }
+        if let found = host(after: "look up host ", at, ":", isExact) { return found }
+        if let found = host(after: "name server: ", at, ":", isExact) { return found }
+        if let found = host(after: "lookup of host \"", at, "", isExact) { return found }
+        if let found = host(after: "lookup of host \\\"", at, "", isExact) { return found }
+        if let found = host(after: "lookup of ", at, "responded", isExact) { return found }
+        return host(after: "host named ", at, "", isExact)
     }
 
-    /// A word without a dot or brackets is a host only if `suffix` follows it.
-    private func host(after words: StaticString, at: Int, before suffix: StaticString)
-        -> Range<Int>?
-    {
+    /// A word is a host if it has brackets, if `suffix` follows, or, unless `isExact`, by its dot.
+    private func host(
+        after words: StaticString,
+        _ at: Int,
+        _ suffix: StaticString,
+        _ isExact: Bool
+    ) -> Range<Int>? {
         guard var start = end(of: words, at: at), start < count else { return nil }
         let hasBrackets: Bool = self[start] == 0x5b
         if hasBrackets { start += 1 }
         let place: Range<Int> = start..<endOfName(start)
         guard !place.isEmpty, !extracting(place).has(0x40) else { return nil }
-        if hasBrackets || extracting(place).has(0x2e) { return place }
+        if hasBrackets || !isExact && extracting(place).has(0x2e) { return place }
         var next: Int = place.upperBound
         while next < count, self[next] == 0x2e || self[next] <= 0x20 { next += 1 }
         return end(of: suffix, at: next) == nil ? nil : place

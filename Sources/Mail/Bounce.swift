@@ -48,9 +48,7 @@ enum Bounce {
         guard !classes.contains(nil) else { return nil }
         var found = BounceClass.combined(classes.compactMap { $0 })
         if found == .hard || found == .unknown {
-            // Gmail looks up MX records only for a mail domain, so a soft bounce stays soft.
-            let mayBeRelay: Bool = found == .hard || !Words(text.bytes).say([" mx lookup of "])
-            if mayBeRelay, blamesOtherHost(reports, recipients, text) {
+            if blamesOtherHost(reports, recipients, text, isHard: found == .hard) {
                 let code: BounceStatus? = Bounce.status(of: recipients, text)
                 return Failure(cause: .notAboutRecipient, status: code)
             }
@@ -69,7 +67,8 @@ enum Bounce {
     private static func blamesOtherHost(
         _ reports: [[UInt8]],
         _ recipients: [DeliveryReport],
-        _ text: BounceText
+        _ text: BounceText,
+        isHard: Bool
     ) -> Bool {
         let parts: [ArraySlice<UInt8>] = reports.map { $0.prefix(Limits.bounceBytes) }
         let words: [ArraySlice<UInt8>] =
@@ -81,7 +80,8 @@ enum Bounce {
         }
         let all: [UInt8] = Array(words.joined(separator: [0x20]).prefix(Limits.bounceBytes))
         let named: [UInt8] = Array(mailboxes.joined(separator: [0x20]).prefix(Limits.bounceBytes))
-        return BounceClassifier.blamesOtherHost(all.span, recipient: named.span)
+        if isHard { return BounceClassifier.blamesOtherHost(all.span, recipient: named.span) }
+        return BounceClassifier.blamesRelay(all.span, recipient: named.span)
     }
 
     /// Nil if a report's recipients have different codes: any of them may be the one mailed.

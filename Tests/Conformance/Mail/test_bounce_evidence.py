@@ -81,6 +81,16 @@ def test_a_missing_relay_blocks_nobody(api: Api, status: str, reply: str, host: 
     assert "hard_bounce" not in imported(api, status=status, reason=reply)
 
 
+@pytest.mark.parametrize("status, reply", [
+    ("4.1.2", "450 4.1.2 DNS type 'mx' lookup of alias.example responded with code NXDOMAIN "
+              "Domain name not found"),
+    ("5.0.0", "550 Mailbox unavailable, name=ada.lovelace")])
+def test_another_name_that_is_no_relay_leaves_a_soft_bounce(api: Api, status: str,
+                                                            reply: str) -> None:
+    assert mailed(api, bounce(reply, status)) == ["soft_bounce"]
+    assert reported(api, status=status, reason=reply) == ["soft_bounce"]
+
+
 def test_a_missing_relay_with_the_senders_own_name(api: Api) -> None:
     mail = bounce(SENDMAIL.format("mailgw"), "5.1.2").replace(
         "text/plain\n\n", "text/plain\n\nReceived today from root@mailgw\n\n")
