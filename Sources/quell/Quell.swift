@@ -92,15 +92,17 @@ import NodeConfig
                 if !text.isEmpty { Swift.print(text) }
                 Glibc.exit(0)
             }
-            Check.removeEarlierResults(despite: tree.arguments)
-            if let complaint = tree.complaint { end(code.rawValue, "quell: \(complaint)") }
-            let message: String = fullMessage(for: error)
-            // The parser would suggest an option of similar length, such as --all.
-            if message.contains("Unknown option '--yes'") {
-                end(code.rawValue, "quell: this command has no option --yes; leave it out")
+            var message: String = fullMessage(for: error)
+            if let complaint = tree.complaint {
+                message = "quell: \(complaint)"
+            } else if message.contains("Unknown option '--yes'") {
+                // The parser would suggest an option of similar length, such as --all.
+                message = "quell: this command has no option --yes; leave it out"
+            } else if let typo = tree.mistypedOption(notNamedIn: message) {
+                note("quell: \(typo)")
             }
-            if let typo = tree.mistypedOption(notNamedIn: message) { note("quell: \(typo)") }
-            end(code.rawValue, message)
+            // The deletion may wait for a pipe, so it follows the message.
+            end(code.rawValue, message) { Check.removeEarlierResults(despite: tree.arguments) }
         }
     }
 
@@ -113,8 +115,9 @@ import NodeConfig
     }
 
     /// What went wrong may hold words of the command line, and those a key.
-    private static func end(_ code: Int32, _ line: String) -> Never {
+    private static func end(_ code: Int32, _ line: String, cleanUp: () -> Void = {}) -> Never {
         if !line.isEmpty { note(Given.withoutKeys(line)) }
+        cleanUp()
         Glibc.exit(code)
     }
 }

@@ -4,10 +4,10 @@ import CommandSupport
 import Foundation
 import Synchronization
 
-/// A finished wait for a pipe.
+/// Blocks in `init` until a pipe has data or its writer has closed it.
 ///
-/// A signal to stop also finishes the wait, and takes effect only in `end`, so that the caller can
-/// clean up first.
+/// SIGHUP, SIGINT and SIGTERM interrupt the wait, but terminate the process only when the caller
+/// calls `end`, so that it can clean up first.
 struct PipeWait {
     private static let caught: Atomic<Int32> = Atomic(0)
     /// How late a signal is noticed that arrives just before `poll`, or on another thread.
@@ -36,7 +36,10 @@ struct PipeWait {
         // Opening a named pipe again would wait for a second writer.
         if !path.hasPrefix("/dev/fd/"), !path.hasPrefix("/proc/") {
             _ = fcntl(pipe, F_SETFL, O_RDONLY)
-            if dup2(pipe, STDIN_FILENO) >= 0 { self.path = "-" }
+            if dup2(pipe, STDIN_FILENO) >= 0 {
+                self.path = "-"
+                ListFile.nameStandardInput(after: path)
+            }
         }
         if pipe != STDIN_FILENO { close(pipe) }
     }

@@ -198,6 +198,25 @@ def test_a_slow_filter_keeps_its_input(api, tmp_path, command):
     assert (tmp_path / "split" / NAMES[0]).read_text().split() == [stays]
 
 
+def test_a_usage_error_is_printed_before_the_wait_for_a_pipe(api, tmp_path):
+    (tmp_path / "split").mkdir()
+    (tmp_path / "split" / NAMES[0]).write_text(address() + "\n")
+    done = check_in_shell(
+        api, tmp_path, "until test -s errors; do sleep 0.1; done | CHECK --file - --bad 2> errors")
+    assert done.returncode == 64 and "--bad" in (tmp_path / "errors").read_text(), done
+    assert not (tmp_path / "split" / NAMES[0]).exists()
+
+
+@pytest.mark.parametrize("rows, message", [
+    ("email\\na@example.com\\nbroken\\n", "feed:3: "), ("", "feed"),
+    ("name,age\\nAda,36\\n", "feed")])
+def test_a_named_pipe_keeps_its_name(api, tmp_path, rows, message):
+    (tmp_path / "split").mkdir()
+    (tmp_path / "split" / NAMES[0]).write_text(address() + "\n")
+    done = check_in_shell(api, tmp_path, f"mkfifo feed; printf '{rows}' > feed & CHECK --file feed")
+    assert message in done.stderr and "standard input" not in done.stderr, done
+
+
 def test_a_run_that_is_stopped_while_it_waits_leaves_no_old_result(api, tmp_path):
     (tmp_path / NAMES[0]).write_text(address() + "\n")
     command = [BINARY, "check", "--file", "-", "--stream", "marketing", "--into", tmp_path,
