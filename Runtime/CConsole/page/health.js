@@ -10,7 +10,8 @@ async function health() {
   const trials = listing?.activations?.filter((one) => one.trial) ?? [];
   const isComplete = [members, caches, listing]
     .every((one) => !hasFailed(one) || isFromCacheNode(one));
-  const isHealthy = isComplete && !trials.some(trialHarm) && !caches?.unreported?.length &&
+  const isHealthy = isComplete && !trials.some(trialDoubt) && !caches?.unreported?.length &&
+    (caches?.caches ?? []).every(isCacheHealthy) &&
     (members.members ?? []).every((one) => one.state === "alive" || hasLeft(one));
   const titled = (title, ...content) =>
     make("section", { "aria-label": title }, make("h2", { tabindex: "-1" }, title), content);
@@ -24,11 +25,17 @@ async function health() {
     titled("Nodes", sectionOf(members, () => membersTable(members.members, status, caches))),
     !caches || isFromCacheNode(caches) || caches.caches?.length === 0 ? null
       : titled("Cache nodes", sectionOf(caches, cachesTable)),
-    hasFailed(members) ? null : titled("Zones", zonesTable(members.members)),
+    hasFailed(members) ? null : titled("Zones", zonesTable(members.members, status, caches)),
   ];
 }
 
 const hasLeft = (member) => ["left", "evicted"].includes(member.state);
+const isCacheHealthy = ({ state, failing, lagging }) =>
+  state === "ready" && failing.length === 0 && lagging.length === 0;
+/** Whether a member is alive, and its reports arrive. */
+const isReporting = ({ name, state }, findings, caches) =>
+  state === "alive" && !caches?.unreported?.includes(name) &&
+  !findings.some(({ node, kind }) => node === name && kind === "unseen");
 const functionsLink = () => make("a", { href: "#functions" }, "Open Functions");
 
 /** The node's findings; `isHealthy` is whether the rest of the page has nothing against it. */
@@ -68,9 +75,7 @@ function membersTable(members, { peers = [], findings = [] }, caches) {
   return table(["Node", "Region", "Zone", "Role", "State", "Round trip", "Writes behind"],
     members.map((one) => {
       const own = findings.filter(({ node }) => node === one.name);
-      const isSilent = caches?.unreported?.includes(one.name) ||
-        own.some(({ kind }) => kind === "unseen");
-      const isHeard = one.state === "alive" && !isSilent;
+      const isHeard = isReporting(one, findings, caches);
       return [
         one.name, one.region, one.zone, one.role,
         !isHeard ? absent(one.state === "alive" ? "not reporting" : one.state)
@@ -81,19 +86,19 @@ function membersTable(members, { peers = [], findings = [] }, caches) {
     }));
 }
 
-function zonesTable(members) {
+function zonesTable(members, { findings = [] }, caches) {
   const present = members.filter((one) => !hasLeft(one));
   return table(["Zone", "Alive", "Nodes"], distinct(present.map((one) => one.zone)).map((zone) => {
     const all = present.filter((one) => one.zone === zone);
-    const alive = all.filter((one) => one.state === "alive").length;
+    const alive = all.filter((one) => isReporting(one, findings, caches)).length;
     return [zone || "-", alive < all.length ? bad(alive) : alive, all.length];
   }));
 }
 
 /** The cache nodes by region, including those that were recently lost. */
 function cachesTable({ caches, unreported }) {
-  const state = ({ state: word, failing }) => (word === "lost" ? absent("lost")
-    : word !== "ready" ? bad("not ready") : failing.length > 0 ? "ready" : good("ready"));
+  const state = (one) => (one.state === "lost" ? absent("lost")
+    : one.state !== "ready" ? bad("not ready") : isCacheHealthy(one) ? good("ready") : "ready");
   const names = (one, all) =>
     (one.state === "lost" ? "unknown" : all.length > 0 ? bad(all.join(", ")) : "none");
   return [

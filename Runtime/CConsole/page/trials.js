@@ -8,10 +8,18 @@ function meaning({ kind, direction }) {
   }
   if (kind === "refuses") return "refuses requests";
   if (kind === "accepts") return "accepts more requests";
-  return { less: "stops less mail", more: "stops more mail", fails: "fails" }[direction] ?? kind;
+  return { less: "stops less mail", more: "stops more mail", fails: "fails" }[direction] ??
+    "changes outcomes";
 }
 
-const isHarmful = ({ direction }) => ["less", "fails"].includes(direction);
+/** Whether `quell fn deploy --compare` refuses this kind even if a fixture shows it. */
+const isHarmful = ({ direction }) => direction !== "more";
+
+/** Whether stricter outcomes exceed the fifth that `--compare` permits with a fixture. */
+function stopsTooMuch({ differences, changed, outcomes }) {
+  const stricter = differences.reduce((sum, one) => sum + (isHarmful(one) ? 0 : one.count), 0);
+  return Math.min(stricter, changed) * 5 > outcomes;
+}
 
 const trialReports = ({ trial, reports }) => reports.filter((one) => one.digest === trial.digest);
 const reporterName = (report) => report.node.replace(/ \(cache\)$/, "");
@@ -21,20 +29,24 @@ function trialHarm({ trial, comparison, results, reports }) {
   const own = trialReports({ trial, reports });
   const harms = distinct((comparison?.differences ?? []).filter(isHarmful).map(meaning));
   if (harms.length === 0 && own.some((one) => one.loosened > 0)) harms.push("stops less mail");
+  if (comparison && stopsTooMuch(comparison)) harms.push("is stricter in over a fifth of outcomes");
   if (own.some((one) => one.broken)) harms.push("is broken");
   if (results.verdict !== "not_worse") harms.push("has more errors than the active version");
   return harms.length === 0 ? "" : `The ${trial.kind} ${harms.join(" and ")}.`;
 }
+
+/** The harm, or else a warning about changed outcomes; null if there is neither. */
+const trialDoubt = (wanted) => (trialHarm(wanted) ? bad(trialHarm(wanted))
+  : wanted.comparison?.changed > 0 ? warning("The shadow changes outcomes.") : null);
 
 const trialWords = ({ name, trial: { digest, percent, region } }, listing) =>
   `${versionLabel(listing, name, digest)}, ${percent} %${region ? ` in ${region}` : ""}`;
 
 /** One line for the Health page. */
 function trialSummary(wanted, listing) {
-  const changed = wanted.comparison?.changed > 0 ? "It changes outcomes." : "";
   return [
     make("b", {}, wanted.name), ` runs a ${wanted.trial.kind}: ${trialWords(wanted, listing)}. `,
-    trialHarm(wanted) ? bad(trialHarm(wanted)) : warning(changed), " ", functionsLink(),
+    trialDoubt(wanted), " ", functionsLink(),
   ];
 }
 
@@ -61,27 +73,30 @@ function changedOutcomes({ calls, skipped, changed, outcomes, differences, nodes
       differences.map((one) => [
         make("span", {}, make("code", {}, one.kind)),
         (isHarmful(one) ? bad : warning)(meaning(one)),
-        number(one.count), make("span", {}, exampleWords(one.example)),
+        number(one.count), make("span", {}, exampleWords(one)),
       ])),
   ];
 }
 
-function exampleWords(call) {
+function exampleWords({ direction, example: call }) {
   const result = (status, count) =>
     (status === null ? "crashed" : `returned ${status} with ${counted(count, "suppression")}`);
+  // Only a rule has no status, and its `field` is the reason of the stricter decision.
+  const label = call.active_status !== null ? "field"
+    : `the ${direction === "less" ? "active" : "new"} version gave the reason`;
   return [
     `On ${call.node ?? "a node"} at `, time(call.time),
     call.active_status === null ? null
       : `, the active version ${result(call.active_status, call.active_suppressions)}, and the ` +
         `new one ${result(call.new_status, call.new_suppressions)}`,
-    call.field ? [" (field ", make("code", {}, call.field), ")"] : null, ".",
+    call.field ? [` (${label} `, make("code", {}, call.field), ")"] : null, ".",
   ];
 }
 
 function trialNodes(wanted, fleet) {
   const { trial, comparison } = wanted;
   const reports = trialReports(wanted);
-  const isClean = !trialHarm(wanted) && !(comparison?.changed > 0);
+  const isClean = !trialDoubt(wanted);
   const state = (one) => {
     const rows = comparison?.nodes.filter(({ name }) => name === reporterName(one)) ?? [];
     const isHeard = rows.length === 0 || rows.some((row) => row.state === "reporting");
@@ -118,7 +133,7 @@ function trialButtons(wanted, listing, own) {
     });
   const version = versionLabel(listing, name, digest);
   const promotion = [
-    `Version ${version} will handle all requests. `, bad(trialHarm(wanted)),
+    `Version ${version} will handle all requests. `, trialDoubt(wanted),
     granted && granted !== digest
       ? " It lacks the grant, so the platform's events will get 503." : "",
   ];

@@ -169,6 +169,49 @@ def test_rates_skip_counts_that_are_new_or_have_fallen(browser, site):
     assert rates == [None, {"calls": 20, "errors": 10}, {"calls": 6, "errors": 0}, None]
 
 
+def health_with(browser, path, change):
+    """The text of Health after `change`, a script, has edited one route's response, `body`."""
+    run(browser, f"""window.realFetch ??= fetch;
+        window.fetch = async (url, options) => {{
+          const response = await realFetch.call(window, url, options);
+          if (!response.url.split("?")[0].endsWith("{path}")) return response;
+          const body = await response.json();
+          {change};
+          return Response.json(body);
+        }}""")
+    refresh(browser)
+    return browser.text()
+
+
+def test_health_counts_cache_nodes_and_silent_members(browser, site):
+    enter(browser, site.node, site.admin_key)
+    browser.reads("Zones")
+    for change in ('body.caches[0].state = "loading"', 'body.caches[0].lagging = ["hook"]'):
+        assert "is healthy" not in health_with(browser, "/caches", change)
+        assert not rows(browser, "c1")[0][1]
+    health_with(browser, "/caches", 'body.unreported = ["n2"]')
+    assert run(browser, """return [...document.querySelectorAll("[aria-label=Zones] tbody tr")]
+        .reduce((sum, row) => sum + Number(row.cells[1].textContent), 0)""") == 2
+
+
+def test_a_rule_that_denies_everything(browser, site):
+    folder = project(site.dir, "strict", 'export default { check: () => ({ deny: "closed" }) };',
+                     "reasons: [closed]\nlimits: {deadline_ms: 50}")
+    edit(folder, "function.yaml", "kind: http", "kind: check")
+    (folder / "fixtures" / "smoke.http").write_text("GET /v1/check?stream=marketing&address=a@b.de")
+    deploy(site, folder, "--shadow", "100")
+    eventually(lambda: Api(site.node).check(address())
+               and activation(site, "strict")["comparison"]["changed"], "a denial")
+    enter(browser, site.node, site.admin_key)
+    browser.reads("The shadow is stricter in over a fifth of outcomes.")
+    assert "is healthy" not in browser.text()
+    go(browser, "Functions")
+    assert "the new version gave the reason closed" in rows(browser, "allow_to_deny")[0][0][3]
+    browser.press("Promote strict")
+    assert "over a fifth" in run(browser, "return document.querySelector('dialog').innerText")
+    admin(site, site.node, "POST", "/v1/functions/shadow", {"name": "strict", "percent": 0})
+
+
 def test_a_shadow_that_loses_opt_outs(browser, site, shadow):
     enter(browser, site.node, site.admin_key)
     browser.reads("hook runs a shadow", "The shadow loses opt-outs.")
