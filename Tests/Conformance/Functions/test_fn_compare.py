@@ -246,7 +246,7 @@ def test_a_wrong_list_of_the_right_size(site, tmp_path):
     assert job.returncode == 1 and site.row("block-list")["digest"] == good, job.said
     assert re.search(r"stopped [1-9]\d*0 messages, and the new one 0\n", job.said), job.said
     assert "the active version gave the reason `blocked_address`" in job.said
-    assert "reader" not in job.said
+    assert "reader" not in job.said and "permitted" not in job.said
     assert compare("--accept", job.result["accept"]).returncode == 0
     done = site.quietly(download("reader"), "--guard-tables")
     assert done.returncode == 0 and "warning: no call was compared" in done.stderr, done

@@ -92,6 +92,43 @@ def test_a_rule_that_sees_addresses_keeps_no_message(site, tmp_path):
     run("rm", "check", "--cluster", site.file)
 
 
+def test_an_endless_loop(site, tmp_path):
+    def rule(loop):
+        folder = script(tmp_path, "loop", f"""export default {{ check({{ address }}) {{
+          while ({loop});
+          return "allow";
+        }} }};""", "sees: [address]")
+        edit(folder, "function.yaml", "kind: http", "kind: check")
+        (folder / "fixtures" / "smoke.http").write_text(request % "a@b.de")
+        return folder
+    request, long = "GET /v1/check?stream=marketing&address=%s", "a@" + "long." * 6 + "example"
+    deploy(site, rule("false"))
+    folder = rule("address.domain.length > 24")
+    with background([BINARY, "fn", "deploy", folder, "--compare", "5m", "--cluster", site.file],
+                    text=True, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                    env={**CACHE, "PATH": os.environ["PATH"]}) as job:
+        eventually(lambda: Api(site.node).check(long) and job.poll() is not None, "the refusal")
+        said = job.stderr.read()
+    assert job.returncode == 1 and "count as skipped" in said and "quell fn test" in said, said
+    with developing(site, folder) as shows:
+        Api(site.node).check(long)
+        said = shows("timeout has no source line")
+    assert "failed once" in said and "first request" not in said and "long." not in said
+    run("rm", "loop", "--cluster", site.file)
+    (folder / "fixtures" / "long.http").write_text(request % long)
+    done = quell("fn", "test", folder, env=CACHE)
+    assert re.search(r"long\.http.*deadline_ms", done.stdout + done.stderr), done
+
+
+def test_a_refusal_at_a_terminal_lists_no_active_nodes(site, tmp_path):
+    deploy(site, script(tmp_path, "quiet", TALKER % "hello"))
+    words = ("fn", "deploy", script(tmp_path, "quiet", TALKER % "hi"), "--compare", "1s",
+             "--cluster", site.file)
+    code, shown = at_terminal(*words, env=CACHE)
+    assert code == 75 and "did not promote" in shown and "n1" not in shown, shown
+    assert "n1\tactive" in quell(*words, env=CACHE).stdout
+
+
 def test_other_nodes_keep_no_message(fresh, tmp_path):
     cluster = fresh()
     cluster.node.stop()

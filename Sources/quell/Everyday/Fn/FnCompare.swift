@@ -79,6 +79,7 @@ struct ShadowComparison {
             "comparing version \(packed.digest.prefix(12)) of \(packed.name) as a shadow "
                 + "(\(percent)%) for \(watch.options.compare ?? "")"
         )
+        var failedCount: Int64 = 0
         let result: RolloutResult = watch.follow(
             started.generation,
             for: duration,
@@ -86,13 +87,21 @@ struct ShadowComparison {
             judge: { poll in
                 guard let counts = poll.row.comparison else { return .needsUpgrade([poll.node]) }
                 verdict.observe(counts, overtime: poll.overtime)
+                failedCount = max(failedCount, poll.results.number("failed"))
                 printNews(of: verdict, &printed)
                 return verdict.result(isLast: poll.isLast)
             }
         )
         if result.outcome != .promoted { note(verdict.counts.summary) }
         for line in verdict.remarks { note(line) }
-        if result.outcome == .unhealthy { printFailures() }
+        if failedCount > 0, verdict.counts.skipped > 0 {
+            note(
+                "warning: \(Terminal.count(failedCount, "call")) of the new version failed. "
+                    + "Timeouts, and calls that a circuit breaker then blocks, count as skipped "
+                    + "and were not compared"
+            )
+        }
+        if result.outcome == .unhealthy || failedCount > 0 { printFailures() }
         try watch.conclude(started.generation, result)
     }
 
@@ -101,8 +110,10 @@ struct ShadowComparison {
         // The refusal also points to `quell fn logs`, which reports any error.
         guard let round = try? FnLogs.poll(packed.name, doors) else { return }
         let faults: [FaultRow] = round.logs.values.flatMap(\.faults)
-        let causes: [String] = faults.filter { $0.digest == packed.digest }.map(FnLogs.cause)
+            .filter { $0.digest == packed.digest }
+        let causes: [String] = faults.map(FnLogs.cause)
         for cause in Set(causes).sorted() { note("the new version failed: \(cause)") }
+        for fault in faults { FnLogs.explainTimeout(fault) }
     }
 
     /// Activates a version that can have no shadow, unless its inspection has found a difference.
@@ -135,7 +146,10 @@ struct ShadowComparison {
                 difference.kind + (difference.count > 0 ? difference.reason : difference.example)
             guard printed.insert(key).inserted else { continue }
             let permission: ComparisonVerdict.Permission? = verdict.permission(for: difference)
-            let label: String = permission.map { "permitted (\($0.rawValue))" } ?? "difference"
+            var label: String = permission.map { "permitted (\($0.rawValue))" } ?? "difference"
+            if permission == .tables, watch.options.guardTables {
+                label = "difference (--guard-tables judges the total at the end)"
+            }
             note("\(label): \(difference.words)")
         }
         for node in verdict.counts.nodes {

@@ -103,9 +103,11 @@ struct Deployment {
 
     /// Prints it, and ends with 2 when some live node does not run it.
     func report(isJSON: Bool, failure: (code: FailureCode, text: String)? = nil) {
+        // At a terminal, a table of active nodes would make a refusal look like a success.
+        let showsNodes: Bool = failure == nil || !Terminal.isInteractive || !isEverywhere
         if isJSON {
             print(json)
-        } else {
+        } else if showsNodes {
             var table: Table = Table(["Node", "State"])
             let usual: String = activated.trial?.kind ?? "active"
             for place in places.summarized(state: usual) {

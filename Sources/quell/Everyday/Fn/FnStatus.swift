@@ -350,7 +350,8 @@ extension FnStatus {
             print(
                 "A response also differs if only its wording, a header or a tag does, which "
                     + "changes no outcome.\n"
-                    + "A rule's response differs if only one version lets the message pass."
+                    + "For a rule, the count is of messages that one version allows and the other "
+                    + "denies or postpones."
             )
         }
         if !connected.isEmpty {
@@ -602,6 +603,16 @@ struct FnLogs: ParsableCommand {
     static func cause(of fault: FaultRow) -> String {
         fault.detail
             ?? FaultNames.words(fault.cause, fault.places, FaultNames(digest: fault.digest))
+    }
+
+    /// Says once how to find a script's timeout, because the engine stops it without a stack.
+    static func explainTimeout(_ fault: FaultRow) {
+        guard fault.cause == "deadline", fault.places.isEmpty else { return }
+        Terminal.noteOnce(
+            "note: a script's timeout has no source line, and nodes keep no input. Look for a loop "
+                + "that depends on the input, add long and unusual inputs as fixtures, and run "
+                + "`quell fn test`, which names each fixture that times out"
+        )
     }
 
     static func wordings(of fault: FaultRow) -> (plain: String, released: String) {

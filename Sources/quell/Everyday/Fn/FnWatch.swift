@@ -25,8 +25,8 @@ struct RolloutOptions: ParsableArguments {
     @Flag(
         name: .long,
         help: """
-            With --compare, refuse tables with which a rule loses over half of the messages that \
-            it stops, or stops more than twice as many. (default: only warn)
+            With --compare, refuse new tables that allow over half of the messages that the rule \
+            now stops, or that stop more than twice as many. (default: only warn)
             """
     )
     var guardTables: Bool = false

@@ -9,6 +9,8 @@ struct HandlerOutput {
     private let doors: Endpoints
     /// Each node's last response.
     private var seen: [String: FnLogs.Log] = [:]
+    /// Each node's first response, whose failures happened before this command.
+    private var initial: [String: FnLogs.Log] = [:]
     private var reverted: String?
 
     init(_ name: String, _ doors: Endpoints) {
@@ -16,7 +18,7 @@ struct HandlerOutput {
         self.doors = doors
         // The next deploy reports a cluster that cannot be reached.
         guard let round = try? FnLogs.poll(name, doors, debugs: true) else { return }
-        (seen, reverted) = (round.logs, round.reverted)
+        (initial, seen, reverted) = (round.logs, round.logs, round.reverted)
     }
 
     /// Prints what the nodes have recorded since the last call, on standard error.
@@ -27,7 +29,7 @@ struct HandlerOutput {
         for (key, log) in round.logs.sorted(by: { $0.key < $1.key }) {
             let before: FnLogs.Log? = seen.updateValue(log, forKey: key)
             HandlerOutput.printLines(of: log, since: before)
-            HandlerOutput.printFailures(of: log, since: before?.faults ?? [])
+            HandlerOutput.printFailures(of: log, since: before, initial: initial[key])
         }
         if let digest = round.reverted, digest != reverted {
             note("version \(digest.prefix(12)) was rolled back; an earlier save serves")
@@ -49,24 +51,49 @@ struct HandlerOutput {
         }
     }
 
-    private static func printFailures(of log: FnLogs.Log, since before: [FaultRow]) {
+    private static func printFailures(
+        of log: FnLogs.Log,
+        since before: FnLogs.Log?,
+        initial: FnLogs.Log?
+    ) {
         for fault in log.faults {
-            let known: FaultRow? = before.first {
-                ($0.digest, $0.cause, $0.places, $0.detail)
-                    == (fault.digest, fault.cause, fault.places, fault.detail)
-            }
+            let known: FaultRow? = before?.entry(for: fault)
             guard known?.count != fault.count else { continue }
             let isException: Bool = fault.cause == "trap" && fault.detail != nil
             let hasMessage: Bool =
                 isException && log.debugRows.contains { $0.digest == fault.digest }
             // Each repeat of such an exception has had a line of its own.
             if hasMessage, known != nil { continue }
-            note("\(log.node): \(FnLogs.wordings(of: fault).plain)")
+            let words: String = describe(
+                fault,
+                earlierCount: initial?.entry(for: fault)?.count ?? 0
+            )
+            note("\(log.node): \(words)")
+            FnLogs.explainTimeout(fault)
             guard isException, !hasMessage else { continue }
             Terminal.noteOnce(
                 "note: only the nodes of `quell dev` keep an exception's message, and never for a "
                     + "rule that sees addresses; to see it, add the request as a fixture"
             )
+        }
+    }
+
+    /// Leaves out the calls that failed before this command, and with them the first request.
+    private static func describe(_ fault: FaultRow, earlierCount: Int64) -> String {
+        let count: Int64 = fault.count - earlierCount
+        // A node that has restarted counts from 0 again.
+        guard earlierCount > 0, count > 0 else { return FnLogs.wordings(of: fault).plain }
+        let times: String = count == 1 ? "once" : "\(count) times"
+        return "failed \(times) in version \(fault.digest.prefix(12)): \(FnLogs.cause(of: fault))"
+    }
+}
+
+extension FnLogs.Log {
+    /// This log's entry for the same version, cause and place.
+    fileprivate func entry(for fault: FaultRow) -> FaultRow? {
+        faults.first {
+            ($0.digest, $0.cause, $0.places, $0.detail)
+                == (fault.digest, fault.cause, fault.places, fault.detail)
         }
     }
 }
