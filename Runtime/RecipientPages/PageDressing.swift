@@ -28,7 +28,9 @@ extension Response {
         return Response(status: status, contentType: contentType, body: shown).delayed(after: call)
     }
 
-    /// A function cannot tell whether a link on another page has opened its page, or a message has.
+    /// Adds the click delay if the recipient came from another of Quell's pages.
+    ///
+    /// The node adds it, because a function cannot see where the recipient came from.
     private func delayed(after call: Call) -> Response {
         guard call.followsOwnLink, body.offset(of: Document.delayAfterLink) != nil else {
             return self

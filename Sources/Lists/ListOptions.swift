@@ -62,7 +62,7 @@ public struct ListOptions: Sendable {
     public var takesAll: Bool = false
     /// The list also contains subscribers, so a row without a state is no opt-out, but an error.
     public var hasSubscribers: Bool = false
-    /// A state of "never subscribed" or "non-subscribed" is no opt-out.
+    /// Does not suppress contacts whose state is "never subscribed" or "non-subscribed".
     public var skipsNeverSubscribed: Bool = false
     /// Rows with one of these values are opt-outs, and so are rows that another column stops.
     public var conditions: [ListCondition] = []

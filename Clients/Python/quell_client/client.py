@@ -402,7 +402,8 @@ class AsyncClient:
             reason: Optional[str] = None, column: Optional[str] = None,
             ref_column: Optional[str] = None, where: Iterable[str] = (), all_rows: bool = False,
             skip_resubscribed: bool = False, allow_erasure: bool = False,
-            domain_rules: bool = False, contacts: bool = False) -> Awaited[Imported]:
+            domain_rules: bool = False, contacts: bool = False,
+            skip_never_subscribed: bool = False) -> Awaited[Imported]:
         """Suppresses a list: a file's path, a file's content as bytes, or a list of addresses.
 
         `stream` is None only for a Quell export. Read `invalid` in the result: those rows were
@@ -410,7 +411,8 @@ class AsyncClient:
         """
         content = materialized(source)
         flags = {"all": all_rows, "skip_resubscribed": skip_resubscribed,
-                 "allow_erasure": allow_erasure, "domain_rules": domain_rules, "contacts": contacts}
+                 "allow_erasure": allow_erasure, "domain_rules": domain_rules, "contacts": contacts,
+                 "skip_never_subscribed": skip_never_subscribed}
         options = {
             "stream": stream, "topic": topic, "reason": reason, "column": column, "ref": ref_column,
             "where": several(where), **{name: "true" for name, is_set in flags.items() if is_set}}

@@ -339,7 +339,8 @@ class Client:
             reason: Optional[str] = None, column: Optional[str] = None,
             ref_column: Optional[str] = None, where: Iterable[str] = (), all_rows: bool = False,
             skip_resubscribed: bool = False, allow_erasure: bool = False,
-            domain_rules: bool = False, contacts: bool = False) -> Imported:
+            domain_rules: bool = False, contacts: bool = False,
+            skip_never_subscribed: bool = False) -> Imported:
         """Suppresses a list: a file's path, a file's content as bytes, or a list of addresses."""
         content = materialized(source)
         return self._background().run(
@@ -347,7 +348,8 @@ class Client:
                 content, stream=stream, topic=topic, reason=reason, column=column,
                 ref_column=ref_column, where=where, all_rows=all_rows,
                 skip_resubscribed=skip_resubscribed, allow_erasure=allow_erasure,
-                domain_rules=domain_rules, contacts=contacts))
+                domain_rules=domain_rules, contacts=contacts,
+                **newer_keywords(client.import_list, skip_never_subscribed=skip_never_subscribed)))
 
     def people(self, addresses: Iterable[str]) -> List[Optional[str]]:
         """The `person` of each address, as changes name it; None for what is no address.

@@ -228,7 +228,7 @@ extension AdminService {
         for (at, slot) in voters.slots.enumerated() {
             let isHere = slot.node == cluster.origin.node
             let isLinked = linked.contains { $0.node == slot.node }
-            // A stranded node gets its seat back with the acceptance.
+            // A stranded node counts as present, because accepting the loss lets it vote again.
             let mayAccept: Bool = cluster.isSeated || recovery.isStuck || repairs.isStranded
             guard isHere ? mayAccept : isLinked else { continue }
             let lack: UInt64 = recovery.lackingWritesCount(of: slot.node)

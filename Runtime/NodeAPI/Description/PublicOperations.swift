@@ -349,7 +349,7 @@ extension Operation {
             Parameter("only", .text, "Like `where`, but no other value counts. Repeatable."),
             Parameter("ignore_column", .text, "A column that is not read. Repeatable."),
             Parameter("contacts", .flag, "The list has subscribers: refuse a row without a state."),
-            Parameter("skip_never_subscribed", .flag, "\"Never subscribed\" is no opt-out."),
+            Parameter("skip_never_subscribed", .flag, "Skip contacts who have never subscribed."),
             Parameter("strict", .flag, "Refuse the list if a doubtful column could matter."),
             Parameter("stream_column", .text, "The column of each row's stream, or `none`."),
             Parameter("topic_column", .text, "The column of each row's topic, or `none`."),

@@ -31,7 +31,7 @@ public struct RowChoices: Sendable {
     package var essentialStreams: [String] = []
     /// Rows that are older than a consent will be skipped.
     package var skipsResubscribed: Bool = false
-    /// A state of "never subscribed" or "non-subscribed" is no opt-out.
+    /// Does not suppress contacts whose state is "never subscribed" or "non-subscribed".
     public var skipsNeverSubscribed: Bool = false
     /// A reason such as `GDPR` erases the recipient's data.
     public var allowsErasure: Bool

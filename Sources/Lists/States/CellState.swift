@@ -122,7 +122,7 @@ struct CellState: Equatable, Sendable {
         }
     }
 
-    /// Takes "never subscribed" for a state that neither stops mail nor outweighs another cell.
+    /// Keeps a "never subscribed" cell from suppressing its row; the other cells still can.
     mutating func skipNeverSubscribed() {
         if isNeverSubscribed { verdict = .allow }
     }

@@ -80,7 +80,7 @@ struct Import: ParsableCommand {
     var contacts: Bool = false
     @Flag(
         name: .long,
-        help: "Do not take the state \"never subscribed\" or \"non-subscribed\" for an opt-out."
+        help: "Do not suppress contacts whose state is \"never subscribed\" or \"non-subscribed\"."
     )
     var skipNeverSubscribed: Bool = false
     @Flag(

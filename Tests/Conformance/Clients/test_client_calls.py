@@ -218,6 +218,9 @@ def test_import(quell, tmp_path):
         quell.import_list(b"name\n" + b"Ann\n" * 2_000_000, **NEWS, column="email")
     with pytest.raises(FileNotFoundError):
         quell.import_list("no such file", **NEWS)
+    contacts = f"email,status\n{kept},never subscribed\n{address()},unsubscribed\n".encode()
+    assert quell.import_list(contacts, **NEWS, skip_never_subscribed=True).accepted == 1
+    assert quell.check_many([kept], **NEWS)[0].may_send
 
 
 def test_the_asynchronous_feed(own):

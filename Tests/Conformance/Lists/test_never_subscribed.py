@@ -37,6 +37,18 @@ def test_the_default_warns_and_the_option_skips(api, column, word):
     assert decisions(api, *people) == ["allow", "deny", "deny", "deny"]
 
 
+def test_a_sign_up_resubscribes_one_contact_that_earlier_imports_suppressed(api):
+    people, text = listed("status", "never subscribed", "unsubscribed")
+    for _ in range(5):
+        assert run(api, text).returncode == 0
+    state = api.ok("GET", f"/v1/preferences?address={people[0]}&stream=marketing")
+    api.ok("PUT", "/v1/preferences", {
+        "address": people[0], "stream": "marketing", "version": state["version"],
+        "topics": {"*": True}, "evidence": {"method": "sign-up form"}})
+    assert run(api, text, SKIP).returncode == 0
+    assert decisions(api, *people) == ["allow", "deny"]
+
+
 def test_other_columns_still_suppress(api):
     people, text = listed(
         "status,has_hard_bounced,unsubscribed_at,reason", "never subscribed,false,,",
