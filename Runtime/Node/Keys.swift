@@ -31,6 +31,13 @@ enum Keys {
         guard SiteKeyFile(text: bytes) == nil else {
             throw .configuration("\(KeyFile.spoken(path)): is a site key; pass it as --site-key")
         }
+        // The systemd unit passes this word in place of a missing file, because a site has none.
+        guard !bytes.starts(with: "none".utf8) else {
+            throw .configuration(
+                "no cluster key: systemd did not find /etc/quell/keys/cluster.key; copy it from "
+                    + "another node, or set `site_key`"
+            )
+        }
         guard let key = ClusterKeyFile(text: bytes) else {
             throw .configuration("\(KeyFile.spoken(path)): no cluster key; expected 64 hex digits")
         }

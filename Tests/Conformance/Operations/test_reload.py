@@ -44,6 +44,8 @@ def test_config_check(tmp_path):
         {"name": name, "address": f"192.0.2.1:{node.base + offset}", "encryption": encryption}
         for name, offset, encryption in (
             ("http", 0, "tls"), ("admin", 1, "tls"), ("peer", 3, "encrypted"))]
+    placeholder = tmp_path / "credential"
+    placeholder.write_text("none")
     for changes, text in (
             ({"tls_listeners": ["http"]}, "the admin listener does not use TLS"),
             ({"tls_listeners": ["peer"]}, "`peer` is not one of the TLS listeners"),
@@ -61,6 +63,7 @@ def test_config_check(tmp_path):
             ({"access_log": tmp_path / "absent" / "log"}, "access log does not exist"),
             ({"access_log": tmp_path}, "cannot write the access log"),
             ({"cluster_key": node.file}, "no cluster key"),
+            ({"cluster_key": placeholder}, "systemd did not find /etc/quell/keys/cluster.key"),
             ({"tls_crt": "a"}, "did you mean `tls_cert`")):
         node.settings = dict(valid)
         node.write(**changes)
