@@ -272,8 +272,9 @@ public enum Node {
             // Of a backup that was cut off by the end of this node.
             try BackupRun.remove(BackupRun.proofPath(config.dataDirectory))
             try BackupRun.remove(BackupRun.proofPath(config.dataDirectory, isInterim: true))
-            let hasSecrets: Bool = config.isSite && !opened.registers.isEmpty
-            if config.isCache, !opened.isJoining || opened.marksCount > 0 || hasSecrets {
+            // Stored settings include encrypted secrets, which must not stay on a site's disk.
+            let isSiteWithSettings: Bool = config.isSite && !opened.registers.isEmpty
+            if config.isCache, !opened.isJoining || opened.marksCount > 0 || isSiteWithSettings {
                 throw NodeFailure.configuration(
                     "\(config.dataDirectory): contains the data of a full node; give a cache node "
                         + "a directory of its own"

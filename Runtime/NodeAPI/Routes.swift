@@ -99,7 +99,7 @@ package enum PublicRoute: RouteTable {
     case counts, events, observe, observations
     case functionMethods, function, live, ready, openAPI
 
-    /// What a cache node may serve or refuse after authorization, but a site never can.
+    /// Whether a site responds to this route with 503, before it checks the API key.
     package var needsClusterKey: Bool {
         switch self {
         case .manage, .manageLink, .imports, .allChanges, .proof: true

@@ -20,8 +20,10 @@ extension Catalog {
     /// The site of a cache node; nil for a node that has the cluster key.
     package func site(of node: NodeID) -> KnownSiteKey? { siteKeys[SiteKey.id(of: node)] }
 
+    /// Whether a node receives this function.
+    ///
     /// False for a node of a site that lacks the function's tenant, or whose key is revoked.
-    package func reaches(_ node: NodeID, function name: String) -> Bool {
+    package func deploys(to node: NodeID, function name: String) -> Bool {
         site(of: node).map { !$0.isRevoked && $0.rights.covers(function: name) } ?? true
     }
 }

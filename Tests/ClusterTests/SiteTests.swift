@@ -1,5 +1,5 @@
-// What an upstream node sends to a site, and when. Tests/Conformance/Security/test_site_protocol.py
-// covers the messages from a site.
+// What an upstream node sends to a site, and the limits on what it takes from one.
+// Tests/Conformance/Security/test_site_protocol.py covers which messages a site may send.
 
 import Suppression
 import Testing
@@ -9,6 +9,17 @@ import Testing
 private let acme: TenantID = TenantID(raw: 5)
 private let globex: TenantID = TenantID(raw: 6)
 private let onlyAcme: SiteTenants = SiteTenants([acme])
+
+private let rights: SiteRights = SiteRights(
+    SiteKey(name: "tokyo", id: 7, tenants: onlyAcme, sealed: [])
+) { _ in acme }
+private let sender: NodeReport = NodeReport(
+    node: NodeID(raw: 7 << 32 | 1),
+    name: "e1",
+    region: "",
+    zone: "z",
+    isCache: true
+)
 
 /// Decrypts every hashing key to `[1]`, and every link key to its ID.
 private struct Material: SiteKeyMaterial {
@@ -133,5 +144,92 @@ extension SiteSettings {
             sent.append((count, marks.map(\.key.person)))
         }
         #expect(sent.map(\.count) == [1] && sent.map(\.people) == [[people[1]]])
+    }
+
+    @Test("a report passes only for a version of its function")
+    func inventedVersions() {
+        let reports: [TrialReport] = [1, 2, 3].map {
+            TrialReport(name: "greet", generation: 1, digest: RolloutStory.digest($0))
+        }
+        let names = [reports[0].digest: "greet", reports[1].digest: "other"]
+        let verdict = rights.judge(.rollout(.report(reports))) { names[$0] }
+        #expect(verdict == .pass(.rollout(.report([reports[0]]))))
+    }
+
+    @Test("invented nodes fill a bounded table, in which a member's vote still fits")
+    func inventedNodes() {
+        var reports: TrialReports = TrialReports()
+        reports.begin("greet", 1)
+        var report = TrialReport(name: "greet", generation: 1, digest: RolloutStory.digest(1))
+        report.isBroken = true
+        for node in 100..<5_000 as Range<UInt64> {
+            reports.fold(report, byCache: NodeID(raw: node))
+        }
+        reports.told([report], by: NodeID(raw: 1))
+        let kept: [NodeID] = reports.of("greet", report.digest).map(\.node)
+        #expect(kept.count == 2 * Limits.reportingNodesCount + 1 && kept.first == NodeID(raw: 1))
+    }
+
+    @Test("repeated writes start a bounded number of reads, which end with the connection")
+    func repeatedWrites() {
+        var holder: Holder = Holder()
+        var effects: [HolderEffect] = []
+        let now: Instant = Instant(bootNanos: 1_000_000_000, wallMillis: 1_700_000_000_000)
+        let link: CacheLink = CacheLink(raw: 1)
+        let person: Person = Person(tenant: acme, recipient: Recipient(high: 0, low: 1))
+        let key: MarkKey = MarkKey(person: person, scope: .tenant, reason: .unsubscribe)
+        let write: HandedWrite = HandedWrite(
+            stamp: RequestStamp(id: person.recipient, body: 1, meaning: nil),
+            drafts: [.stated(key, source: .api)]
+        )
+        holder.step(.linkedSite(link, [], onlyAcme), now: now, into: &effects)
+        for number in 1...UInt64(Limits.readingsCount + 10) {
+            holder.step(.received(link, .write(write, isAgain: true)), now: now, into: &effects)
+            holder.step(.wrote(number, .refused(.busy)), now: now, into: &effects)
+        }
+        var reads: [UInt64] = []
+        for case .read(let number, _) in effects { reads.append(number) }
+        #expect(reads.count == Limits.readingsCount)
+        #expect(reads.filter { holder.awaitsReading($0) } == reads)
+        holder.step(.unlinked(link), now: now, into: &effects)
+        #expect(reads.filter { holder.awaitsReading($0) } == [])
+    }
+
+    @Test("a site's findings do not displace a member's warning")
+    func findings() throws {
+        let warning = HealthFinding(.warning, "disk_space", node: "n1", "full", next: "")
+        var report: HealthReport = HealthReport()
+        report.findings = (0..<60).map {
+            HealthFinding(.bad, "site", node: "tokyo/e\($0)", "invented", next: "")
+        }
+        report.findings.append(warning)
+        var bytes: [UInt8] = []
+        report.encode(into: &bytes)
+        var cursor: ByteCursor = ByteCursor()
+        let received: HealthReport = try HealthReport(bytes.span, at: &cursor)
+        #expect(received.findings.count == Limits.findingsCount)
+        #expect(received.findings.contains(warning))
+    }
+
+    @Test("a site's function log loses its control characters, and keeps other letters")
+    func log() {
+        func notice(_ text: String) -> PeerNotice {
+            let failure = FunctionLogEntry.Failure(
+                cause: "trap",
+                detail: text,
+                places: [1],
+                firstMillis: 1
+            )
+            let entry = FunctionLogEntry(
+                digest: "ab",
+                atMillis: 1,
+                number: 1,
+                text: text,
+                failure: failure
+            )
+            return .log(number: 1, [entry])
+        }
+        let verdict = rights.judge(notice("é\u{1B}[2J\n\u{9B}\u{202E}東"), from: sender) { _ in nil }
+        #expect(verdict == .pass(notice("é [2J   東")))
     }
 }

@@ -78,10 +78,11 @@ def listed(person: bytes, reason: int, source: int = 5, tail: bytes = b"", flags
             + person[8:] + tail)
 
 
-def write(request: bytes, *entries: bytes) -> bytes:
+def write(request: bytes, *entries: bytes, actor: int = 0) -> bytes:
     """The message that asks for a write."""
-    return (bytes([1, WRITE, 0]) + request + struct.pack(">QBBBH", 7, 0, 1, 0, len(entries))
-            + b"".join(entries))
+    author = struct.pack(">BQ", 2, actor) if actor else b"\0"
+    return (bytes([1, WRITE, 0]) + request + struct.pack(">QBB", 7, 0, 1) + author
+            + struct.pack(">H", len(entries)) + b"".join(entries))
 
 
 def lookup(*people: bytes) -> bytes:
@@ -199,10 +200,10 @@ class SiteConnection(Member):
             elif kind == FRAME and body[1] == wanted:
                 return body[2:]
 
-    def is_stored(self, *entries: bytes) -> bool:
+    def is_stored(self, *entries: bytes, actor: int = 0) -> bool:
         """Whether a write becomes durable; a refusal must return no records."""
         request = os.urandom(16)
-        self.send(write(request, *entries))
+        self.send(write(request, *entries, actor=actor))
         body = self.next(WRITTEN)
         assert body[:16] == request
         assert body[16] == 0 or body[18:] == bytes(4), body

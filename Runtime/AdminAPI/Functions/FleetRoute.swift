@@ -22,7 +22,7 @@ extension AdminService {
     /// The same without the sites that do not receive a function, for which no rollout waits.
     func narrowed(_ whole: FleetView, to function: String) -> FleetView {
         guard !catalog.siteKeys.isEmpty else { return whole }
-        return view(ofNodes: { catalog.reaches($0, function: function) })
+        return view(ofNodes: { catalog.deploys(to: $0, function: function) })
     }
 
     private func view(ofNodes isIncluded: (NodeID) -> Bool) -> FleetView {
@@ -57,7 +57,7 @@ extension AdminService {
                 let state: String = absent != nil ? "lost" : report.isReady ? "ready" : "not_ready"
                 let lagging: [String] = catalog.activations.filter {
                     absent == nil && !report.follows($0.activation, generation: $0.generation)
-                        && catalog.reaches(report.node, function: $0.activation.name)
+                        && catalog.deploys(to: report.node, function: $0.activation.name)
                 }.map(\.activation.name)
                 json.beginObject()
                 json.field("name", report.name)

@@ -118,8 +118,8 @@ extension AdminService {
                 json.endArray()
                 json.key("caches")
                 json.beginArray()
-                for cache in caches where catalog.reaches(cache.report.node, function: notice.name)
-                {
+                for cache in caches
+                where catalog.deploys(to: cache.report.node, function: notice.name) {
                     let (name, id): (String, UInt64) = (cache.report.name, cache.report.node.raw)
                     let report: NodeReport? = fleet.entries[cache.report.node]?.report
                     var told = cache.report.versions.first { $0.digest == notice.digest }

@@ -55,7 +55,9 @@ final class CacheDownstream {
         return reports.values.compactMap { whole in
             var report: CacheReport = whole
             report.versions = own.compactMap { notice in
-                guard node.catalog.reaches(whole.node, function: notice.name) else { return nil }
+                guard node.catalog.deploys(to: whole.node, function: notice.name) else {
+                    return nil
+                }
                 if let told = whole.versions.first(where: { $0.digest == notice.digest }) {
                     return told.generation == wanted[notice.digest] ? nil : told
                 }
@@ -199,6 +201,8 @@ final class CacheDownstream {
     /// Once a tick.
     func tick() {
         waiting += away.lost(now: Clock.bootNanoseconds())
+        // Drop the questions of closed connections, or a site could add more by reconnecting.
+        waiting.removeAll { !machine.awaitsReading($0.number) }
         step(.ticked)
     }
 

@@ -79,7 +79,7 @@ final class HealthWatch {
         let sites: [PeerLinkState] = node.peers.siteServer?.links ?? []
         let caches: [HealthFinding] = (links + sites).filter { !$0.peer.holdsAll }
             .flatMap { node.notices.health(over: $0.id)?.findings ?? [] }
-        report.findings = HealthWatch.ordered(ownFindings + caches)
+        report.findings = HealthWatch.ordered(ownFindings) + HealthWatch.ordered(caches)
         // First, because the other voters depend on this note, and a long report is cut off.
         if isVoter, let note = drain.state.note(of: name) { report.findings.insert(note, at: 0) }
         if node.notVoting == nil { report.votingGeneration = node.voters.generation }

@@ -86,7 +86,8 @@ public final class PeerServer {
         now = loop.clock.nanoseconds() / 1_000_000
         self.site = site
         if site?.isUpstream == true { lastID = PeerLinkID.firstOfSites }
-        // The upstream node changes a site's ID, so it decides whichever ID is lower.
+        // Of two peers, the one with the lower ID chooses their connection. A site and its upstream
+        // node see different IDs for the site, so the upstream node always ranks lower.
         let rank: NodeID? = site.map { NodeID(raw: $0.isUpstream ? 0 : .max) }
         pairs = PeerPairs(own: rank ?? identity.node)
         jitter = SplitMix(seed: options.seed ^ identity.node.raw)

@@ -104,7 +104,7 @@ public struct HandedWrite: Equatable, Sendable {
     /// which of its changes can be undone.
     public let offersUndo: Bool
     /// Identifies the author of the write, such as an API key; see `WriteRequest.actor`.
-    public let actor: UInt64
+    public internal(set) var actor: UInt64
     /// The e-mail's tag and the recipient's mailbox provider, by which statistics group this
     /// write's suppressions; empty while the cluster uses a data format older than version 4.
     public let label: CountLabel

@@ -147,6 +147,9 @@ public struct Holder: Sendable {
     /// The number of connections from cache nodes.
     public var linksCount: Int { guests.count { $0 != nil } }
 
+    /// Whether a connection still waits for the effect `read` or `decide` with this number.
+    public func awaitsReading(_ number: UInt64) -> Bool { readings[number] != nil }
+
     /// Handles one event, and appends the resulting effects.
     public mutating func step(
         _ event: HolderEvent,
@@ -185,9 +188,11 @@ public struct Holder: Sendable {
         _ effects: inout [HolderEffect]
     ) {
         for register in registers { notePurge(register) }
-        // Sites have places of their own, so that they cannot lock other cache nodes out.
-        let alike: Int = guests.count { $0 != nil && ($0?.site == nil) == (site == nil) }
-        guard alike < Limits.guestsCount else { return effects.append(.end(link)) }
+        // The limit applies to sites and to other cache nodes separately, so that sites cannot use
+        // up all connections.
+        let sitesCount: Int = guests.count { $0?.site != nil }
+        let openCount: Int = site == nil ? linksCount - sitesCount : sitesCount
+        guard openCount < Limits.guestsCount else { return effects.append(.end(link)) }
         var notes = interest.take() ?? Interest(linesCount: bounds.interestLinesCount)
         let tables = linksCount / Limits.interestLinksCount + 1
         while notes.linesCount < tables * bounds.interestLinesCount { notes.grow() }
@@ -310,6 +315,8 @@ public struct Holder: Sendable {
     }
 
     /// Reads the current records of a write's recipients, to send them with its outcome.
+    ///
+    /// A site with too many reads in progress gets no answer, and repeats the write.
     mutating func readWritten(
         _ id: Recipient,
         _ outcome: HandedOutcome,
@@ -317,7 +324,9 @@ public struct Holder: Sendable {
         _ link: CacheLink,
         _ effects: inout [HolderEffect]
     ) {
-        guard let at = place(link) else { return }
+        guard let at = place(link), let guest = guests[at],
+            guest.site == nil || guest.readingsCount < Limits.readingsCount
+        else { return }
         readingsCount += 1
         guests[at]?.readingsCount += 1
         var reading = Reading(link: link, number: 0, people: people, stalenessNanos: nil)

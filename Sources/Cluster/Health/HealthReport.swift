@@ -70,7 +70,12 @@ public struct HealthReport: Equatable, Sendable {
         out.append(UInt8(clamping: toleratedFailures ?? 255))
         out.append(UInt8(connectedVoters.count))
         for voter in connectedVoters { out.append(bigEndian: voter.raw) }
-        let sent: ArraySlice<HealthFinding> = findings.prefix(Limits.findingsCount)
+        var all: [HealthFinding] = findings
+        if all.count > Limits.findingsCount {
+            // A site's findings must not displace those of other nodes.
+            all = findings.filter { !$0.isFromSite } + findings.filter(\.isFromSite)
+        }
+        let sent: ArraySlice<HealthFinding> = all.prefix(Limits.findingsCount)
         out.append(UInt8(sent.count))
         for finding in sent {
             out.append(finding.kind.rawValue)

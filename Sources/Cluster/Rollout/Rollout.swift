@@ -195,7 +195,9 @@ public struct Rollout: Sendable {
         case .observed(let seen): observed(seen, now: now, into: &effects)
         case .reported(let cache, let seen):
             // Only a voter's own report may count as its vote for a rollback.
-            if voters.slot(of: cache) == nil { for one in seen { reports.fold(one, by: cache) } }
+            if voters.slot(of: cache) == nil {
+                for one in seen { reports.fold(one, byCache: cache) }
+            }
         case .counted(let name, let all): reports.count(name, all)
         case .vouched(let asOf): asOfNanos = asOf
         case .banned(let digests): ban(digests, into: &effects)

@@ -69,13 +69,20 @@ struct TrialReports: Equatable, Sendable {
         for report in reports { fold(report, by: node) }
     }
 
-    mutating func fold(_ report: TrialReport, by node: NodeID) {
+    /// Adds a cache node's report if there is room; a site can invent any number of node IDs.
+    ///
+    /// A report that stops a promotion gets extra room. Members' reports always fit.
+    mutating func fold(_ report: TrialReport, byCache node: NodeID) {
+        let key: Key = Key(name: report.name, digest: report.digest)
+        let stopsPromotion: Bool = report.isBroken || report.loosened > 0
+        let limit: Int = Limits.reportingNodesCount * (stopsPromotion ? 2 : 1)
+        guard most[key]?.count ?? 0 < limit || most[key]?[node] != nil else { return }
+        fold(report, by: node)
+    }
+
+    private mutating func fold(_ report: TrialReport, by node: NodeID) {
         guard generations[report.name] == report.generation else { return }
         let key = Key(name: report.name, digest: report.digest)
-        let hasRoom: Bool = most[key]?.count ?? 0 < Limits.reportingNodesCount
-        guard hasRoom || most[key]?[node] != nil || report.isBroken || report.loosened > 0 else {
-            return
-        }
         most[key, default: [:]][node] = most[key]?[node]?.joined(with: report) ?? report
     }
 

@@ -9,7 +9,7 @@ public import Suppression
 extension Limits {
     /// The most tenants that one site key names: 8 KiB of a setting.
     public static let siteTenantsCount: Int = 1_024
-    /// The most site keys in use. Each change of a setting sorts them again.
+    /// The most site keys in use, because each change of a setting sorts them again.
     public static let siteKeysCount: Int = 1_024
     /// Connections with one key: half of `guestsCount`, so that a thief leaves room for others.
     public static let siteLinksCount: Int = guestsCount / 2

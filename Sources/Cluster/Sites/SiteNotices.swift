@@ -25,32 +25,37 @@ extension SiteRights {
         from sender: NodeReport,
         owner: (UInt64) -> TenantID?
     ) -> SiteVerdict<PeerNotice> {
-        func isOwn(_ node: NodeID) -> Bool { (node.raw ^ sender.node.raw) << 32 == 0 }
+        // The node does not know that its upstream node has replaced the first 32 bits of its ID.
+        func isSender(_ node: NodeID) -> Bool { (node.raw ^ sender.node.raw) << 32 == 0 }
         switch notice {
         case .keyUses(let uses):
             return .pass(.keyUses(uses.filter { owner($0.key).map(key.tenants.contains) == true }))
-        case .profile(let profile): return .pass(.profile(own(profile, of: sender.name)))
-        case .log: return .pass(notice)
+        case .profile(let profile): return .pass(.profile(sanitized(profile, of: sender.name)))
+        case .log(let number, let entries):
+            return .pass(.log(number: number, entries.map(\.sanitized)))
         case .fleet(let update):
             guard update.presence == .own || update.presence == .stopped,
-                isOwn(update.report.node), update.report.isCache
+                isSender(update.report.node), update.report.isCache
             else { return .ignore }
-            return .pass(.fleet(FleetUpdate(update.presence, own(update.report, as: sender))))
+            let report: NodeReport = sanitized(update.report, as: sender)
+            return .pass(.fleet(FleetUpdate(update.presence, report)))
         case .shadow(let report, let isRelayed):
-            guard !isRelayed, isOwn(report.node), report.isCache,
+            guard !isRelayed, isSender(report.node), report.isCache,
                 covers(function: report.shadow.function)
             else { return .ignore }
-            return .pass(.shadow(own(report, as: sender), isRelayed: false))
+            return .pass(.shadow(sanitized(report, as: sender), isRelayed: false))
         case .wantLog, .wantNodeLog, .caches, .fullNodes, .purged: return .close
         }
     }
 
-    /// No member's name has a slash, and no member's finding has this cause.
-    private func own(_ told: NodeProfile, of name: String) -> NodeProfile {
-        var profile: NodeProfile = told
-        (profile.name, profile.publicURL) = (name, printable(told.publicURL))
+    /// The profile with findings that cannot pass for a member's.
+    ///
+    /// Each names its node as `SITE/NODE`, and gets the cause `site` unless it only informs.
+    private func sanitized(_ claimed: NodeProfile, of name: String) -> NodeProfile {
+        var profile: NodeProfile = claimed
+        (profile.name, profile.publicURL) = (name, printable(claimed.publicURL))
         var health: HealthReport = HealthReport()
-        health.findings = (told.health?.findings ?? []).prefix(Limits.siteFindingsCount).map {
+        health.findings = (claimed.health?.findings ?? []).prefix(Limits.siteFindingsCount).map {
             HealthFinding(
                 $0.kind,
                 Self.sharedCauses.contains($0.cause) ? $0.cause : "site",
@@ -69,34 +74,32 @@ extension SiteRights {
         "function_arriving", "disk_space",
     ]
 
-    private func own(_ told: NodeReport, as sender: NodeReport) -> NodeReport {
+    private func sanitized(_ claimed: NodeReport, as sender: NodeReport) -> NodeReport {
         var report: NodeReport = sender
-        (report.sequence, report.isReady) = (told.sequence, told.isReady)
-        report.loaded = Set(told.loaded.prefix(2 * Limits.artifactsCount))
-        for (name, var one) in told.functions where covers(function: name) {
+        (report.sequence, report.isReady) = (claimed.sequence, claimed.isReady)
+        report.loaded = Set(claimed.loaded.prefix(2 * Limits.artifactsCount))
+        for (name, var one) in claimed.functions where covers(function: name) {
             for counts in [\FunctionReport.total, \.active, \.trial] {
-                one[keyPath: counts] = one[keyPath: counts].combined(with: CallCounts()) {
-                    min($0 | $1, Limits.siteCount)
-                }
+                one[keyPath: counts] = one[keyPath: counts].capped(at: Limits.siteCount)
             }
             report.functions[name] = one
         }
         return report
     }
 
-    private func own(_ told: ShadowReport, as sender: NodeReport) -> ShadowReport {
+    private func sanitized(_ claimed: ShadowReport, as sender: NodeReport) -> ShadowReport {
         var report: ShadowReport = ShadowReport(
             node: sender.node,
-            run: told.run,
+            run: claimed.run,
             name: sender.name,
             isCache: true
         )
-        (report.shadow, report.sequence) = (told.shadow, told.sequence)
-        report.isStopping = told.isStopping
+        (report.shadow, report.sequence) = (claimed.shadow, claimed.sequence)
+        report.isStopping = claimed.isStopping
         for total in ShadowTally.totals {
-            report.counts[keyPath: total] = min(told.counts[keyPath: total], Limits.siteCount)
+            report.counts[keyPath: total] = min(claimed.counts[keyPath: total], Limits.siteCount)
         }
-        for (change, var difference) in told.counts.differences
+        for (change, var difference) in claimed.counts.differences
         where printable(change.name) == change.name {
             difference.count = min(difference.count, Limits.siteCount)
             difference.example.atMillis = min(difference.example.atMillis, Limits.keyMillisEnd)
@@ -104,6 +107,37 @@ extension SiteRights {
             report.counts.differences[change] = difference
         }
         return report
+    }
+}
+
+extension HealthFinding {
+    /// Whether a site has reported it; no other node's name has a slash.
+    var isFromSite: Bool { node.utf8.contains(UInt8(ascii: "/")) }
+}
+
+extension CallCounts {
+    fileprivate func capped(at limit: UInt64) -> CallCounts {
+        combined(with: self) { count, _ in min(count, limit) }
+    }
+}
+
+extension FunctionLogEntry {
+    /// The entry with printable texts.
+    fileprivate var sanitized: FunctionLogEntry {
+        FunctionLogEntry(
+            digest: printable(digest),
+            atMillis: atMillis,
+            number: number,
+            text: withoutControlCharacters(text),
+            failure: failure.map {
+                Failure(
+                    cause: printable($0.cause),
+                    detail: withoutControlCharacters($0.detail),
+                    places: $0.places,
+                    firstMillis: $0.firstMillis
+                )
+            }
+        )
     }
 }
 
@@ -134,4 +168,15 @@ private func printable(_ text: String) -> String {
         (0x20..<0x7F).contains($0.value) ? UInt8($0.value) : UInt8(ascii: "?")
     }
     return String(decoding: bytes, as: UTF8.self)
+}
+
+/// Replaces control characters with spaces, and keeps the letters of every language.
+private func withoutControlCharacters(_ text: String) -> String {
+    var result: String = ""
+    for scalar in text.unicodeScalars {
+        let isControl: Bool =
+            scalar.properties.generalCategory == .control || scalar.properties.isBidiControl
+        result.unicodeScalars.append(isControl ? " " : scalar)
+    }
+    return result
 }

@@ -43,14 +43,15 @@ public struct SiteRights: Sendable {
     ) -> SiteVerdict<CacheMessage> {
         switch message {
         case .lookup, .scan: key.tenants.coversRecipients(of: message) ? .pass(message) : .close
-        case .write(let write, _):
-            write.drafts.allSatisfy(permits) ? .pass(message) : .refuse(write.id)
+        case .write(let write, let isAgain):
+            write.drafts.allSatisfy(permits)
+                ? .pass(.write(write.withoutDomainTag, isAgain: isAgain)) : .refuse(write.id)
         case .rollout(.want(let digest, _)):
             function(digest).map(covers(function:)) == true ? .pass(message) : .ignore
         case .rollout(.have(let notices)):
             .pass(.rollout(.have(notices.filter { covers(function: $0.name) }.map(\.sanitized))))
         case .rollout(.report(let reports)):
-            .pass(.rollout(.report(reports.filter { covers(function: $0.name) }.map(\.sanitized))))
+            .pass(.rollout(.report(permitted(reports, function: function))))
         case .rollout(.piece), .rollout(.poll), .rollout(.vote): .ignore
         case .counts(.rows(let rows)): .pass(.counts(.rows(rows.filter(permits))))
         // A false testimony would stop all mail.
@@ -76,13 +77,23 @@ public struct SiteRights: Sendable {
         }
     }
 
+    /// Nodes keep a report until the function's next deploy, so its version must exist.
+    private func permitted(
+        _ reports: [TrialReport],
+        function: (ArtifactDigest) -> String?
+    ) -> [TrialReport] {
+        reports.filter { covers(function: $0.name) && function($0.digest) == $0.name }
+            .map(\.sanitized)
+    }
+
     private func permits(_ draft: Draft) -> Bool {
         switch draft {
         case .suppress(let record, let source, let expiresSeconds, _):
-            // Readers convert an expiry to milliseconds.
-            let expiriesEnd: UInt64 = record.reason.mayExpire ? Limits.keyMillisEnd / 1_000 : 1
+            // Readers convert an expiry to milliseconds, which must not overflow.
+            let mayExpire: Bool =
+                record.reason.mayExpire && expiresSeconds < Limits.keyMillisEnd / 1_000
             return [.oneClick, .page, .api, .resp, .function].contains(source)
-                && expiresSeconds < expiriesEnd && permits(record)
+                && (expiresSeconds == 0 || mayExpire) && permits(record)
         case .list(let list, _):
             return list.source == .resp && list.millis.isEmpty && list.origin == nil
                 && permits(list.key(0))
@@ -96,7 +107,10 @@ public struct SiteRights: Sendable {
         }
     }
 
-    /// No consent could name a record whose scope is narrower than its reason's.
+    /// Whether the site may suppress this record.
+    ///
+    /// Some reasons, such as `complaint`, always apply to the whole tenant. The API could not
+    /// remove such a record if a site stored it for one stream.
     private func permits(_ record: MarkKey) -> Bool {
         key.tenants.contains(record.person.tenant) && Reason.known.contains(record.reason)
             && record.reason != .erasure && record.reason.widened(record.scope) == record.scope
@@ -120,6 +134,21 @@ public struct SiteRights: Sendable {
         let tenant: TenantID = TenantID(raw: row.key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) })
         return key.tenants.contains(tenant) && row == CountRow(tag: name, of: tenant, day: day)
             && !name.contains { $0 < 0x20 || $0 == 0x7F }
+    }
+}
+
+extension HandedWrite {
+    /// The write without its `actor`, if nodes would read that as the domain of a reported bounce.
+    ///
+    /// Probation removes a record whose writes all have a domain, and a new write replaces an older
+    /// one of the same node run. A site that chose the domain could thus remove a hard bounce.
+    fileprivate var withoutDomainTag: HandedWrite {
+        let hasReport: Bool = drafts.contains {
+            if case .suppress(_, let source, _, _) = $0 { source.isReport } else { false }
+        }
+        var write: HandedWrite = self
+        if hasReport { write.actor = 0 }
+        return write
     }
 }
 

@@ -134,7 +134,7 @@ enum MachineCheck {
                 found.append(.warning("\(other) does not belong on a site: remove it"))
             }
         }
-        return found.isEmpty ? [.good("the site key is its owner's alone")] : found
+        return found.isEmpty ? [.good("only its owner can read the site key")] : found
     }
 
     /// A key that others can read is nobody's secret, and the recovery key belongs elsewhere.

@@ -6,14 +6,17 @@ import struct
 import pytest
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
-from cluster import Cluster, address
+from api import Api
+from cluster import Cluster, address, eventually
+from mails import bounce, hand
 from member import FRAME, READY, Ended, Member, derived, field
 from rekeying import verb
 from site_nodes import (
     MARKS, NEWS, SiteConnection, add_site_key, listed, lookup, record_key, settings_in, site_port,
     suppress, tenant_id, write)
 
-UNSUBSCRIBE, ERASURE, PAUSE = 1, 8, 9
+UNSUBSCRIBE, HARD_BOUNCE, ERASURE, PAUSE = 1, 3, 8, 9
+FUNCTION = 6
 OTHER = tenant_id("globex") + bytes(range(16))
 SENT_SETTINGS = {"site", "tenant", "token-key", "stream", "topic", "key", "voters", "format",
                  "deployer"}
@@ -100,6 +103,32 @@ def test_a_site_removes_no_suppression_and_writes_nothing_else(site, api):
         assert not site.is_stored(permitted, entry), name
     assert (api.decision(ada), api.decision(bo)) == ("deny", "allow")
     assert site.is_stored(permitted), "the connection stays open"
+
+
+def test_a_site_removes_no_hard_bounce_through_probation(fresh):
+    """An odd author of a function's write stands for the domain of a reported bounce."""
+    cluster = fresh("--site", "--mail-domain", "m.example.com", "--mass-bounces", "2")
+    api, ada = Api(cluster.node), address()
+    api.suppress(ada, "*", "*", "hard_bounce")
+    site = SiteConnection(add_site_key(cluster, "tokyo")).link(site_port(cluster.node))
+
+    def report(who, why):
+        return suppress(record_key(site.person("demo", who), why), FUNCTION)
+
+    assert site.is_stored(report(ada, HARD_BOUNCE), report(address(), UNSUBSCRIBE), actor=77)
+    for _ in range(3):
+        assert site.is_stored(report(address(), HARD_BOUNCE), actor=77)
+    site.close()
+
+    def reasons(who):
+        return [mark["reason"] for mark in api.marks(who) if mark["suppressed"]]
+
+    # Once these later bounces are on probation, the node has dealt with the site's too.
+    for person in ("a@example.org", "b@example.org"):
+        text = bounce("550 5.1.1 User unknown", "5.1.1").replace("reader@example.net", person)
+        assert hand(cluster.node, text, api.links([person])[0]["return_path"]) == [250]
+    eventually(lambda: reasons("a@example.org") == ["soft_bounce"], "a real probation")
+    assert reasons(ada) == ["hard_bounce"]
 
 
 def test_a_site_cannot_occupy_a_request_id_of_another_site(cluster, node, site, api):
