@@ -15,7 +15,7 @@ import Wire
     static let exceptions: Set<String> = [
         // Emergencies.
         "DELETE /v1/keys", "DELETE /v1/deployers", "DELETE /v1/link-keys", "POST /v1/link-keys",
-        "DELETE /v1/receipt-keys", "POST /v1/functions/ban",
+        "DELETE /v1/receipt-keys", "DELETE /v1/site-keys", "POST /v1/functions/ban",
         // Recovery and membership.
         "POST /v1/recovery", "POST /v1/voters", "POST /v1/leave", "POST /v1/members/leave",
         "POST /v1/evict", "POST /v1/backup", "POST /v1/repair",

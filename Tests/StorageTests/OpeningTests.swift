@@ -109,13 +109,13 @@ import Testing
         let scratch = try Scratch()
         let opened = try scratch.open()
         let transaction = try WriteTransaction(opened.log.environment)
-        try transaction.set(.format, to: 9, in: opened.log.tables.meta)
+        try transaction.set(.format, to: 99, in: opened.log.tables.meta)
         try transaction.commit()
         _ = opened.store.close(deadlineMillis: 0)
         let before = try Data(contentsOf: URL(fileURLWithPath: scratch.file("state.mdb")))
-        let refusal = StorageError.newerFormat(found: 9, supported: UInt32(Format.newest))
+        let refusal = StorageError.newerFormat(found: 99, supported: UInt32(Format.newest))
         #expect(throws: refusal) { try scratch.open() }
-        #expect(refusal.description.contains("9"))
+        #expect(refusal.description.contains("99"))
         #expect(refusal.description.contains("\(Format.newest)"))
         #expect(try Data(contentsOf: URL(fileURLWithPath: scratch.file("state.mdb"))) == before)
     }
