@@ -811,7 +811,7 @@ groups:
           summary: '{{ $labels.function }} gets more calls than it can answer in time'
           description: >-
             Callers gave up while their calls waited, so the nodes now run the newest calls first.
-            Checks, links and other functions are not affected. Make the function faster, or add
+            Checks, links and other functions keep their turns. Make the function faster, or add
             nodes. First: `quell fn status NAME`. If the metric counts `dropped` calls, have their
             sender repeat its events.
 

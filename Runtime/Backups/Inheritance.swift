@@ -17,8 +17,10 @@ struct Inheritance {
     /// The public encryption and signing keys that make up the current recovery key; nil if the
     /// cluster has no recovery key.
     let recoveryKey: [UInt8]?
-    /// The sites whose keys were in use. The restore drops those keys, because the backup may lack
-    /// a revocation, and a cluster that is restored for a drill could empty a real outbox.
+    /// The sites whose keys were in use.
+    ///
+    /// The restore drops those keys, because the backup may lack a revocation, and a cluster that
+    /// is restored for a drill could empty a real outbox.
     let sites: [String]
 
     /// Selects the settings and keys to keep.

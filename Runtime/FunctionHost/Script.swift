@@ -58,8 +58,10 @@ struct Script: Sendable {
         ScriptException(instance.bytes(at: reportAddress, most: Limits.scriptReportBytes), lines)
     }
 
-    /// A line that the script logs, with the author's files and lines. While the engine logs an
-    /// error, its report holds that error's frames, and is otherwise empty.
+    /// A line that the script logs, with the author's files and lines.
+    ///
+    /// While the engine logs an error, its report holds that error's frames, and is otherwise
+    /// empty.
     func logLine(_ text: [UInt8], memory: UnsafeBufferPointer<UInt8>) -> [UInt8] {
         var report: [UInt8] = []
         for at in reportAddress..<reportAddress + Limits.scriptReportBytes {

@@ -75,7 +75,9 @@ package struct SourceLines: Codable, Sendable {
     }
 
     /// Such as ` at src/index.ts:12`, for a stack's frames, innermost first; empty if none has a
-    /// position. After a position in a package, it also names the author's call.
+    /// position.
+    ///
+    /// After a position in a package, it also names the author's call.
     func place(ofFrames frames: ArraySlice<Substring>) -> String {
         var first: String?
         for frame in frames {
@@ -92,8 +94,9 @@ package struct SourceLines: Codable, Sendable {
         return first.map { " at \($0)" } ?? ""
     }
 
-    /// The text with a file and line in place of each `<bundle>:LINE:COLUMN`. If the text `isCut`,
-    /// a position at its end may lack digits, and stays.
+    /// The text with a file and line in place of each `<bundle>:LINE:COLUMN`.
+    ///
+    /// If the text `isCut`, a position at its end may lack digits, and stays.
     func replacingPositions(in text: [UInt8], isCut: Bool) -> [UInt8] {
         let name: [UInt8] = Array("<bundle>".utf8)
         var rest: ArraySlice<UInt8> = text[...]

@@ -51,9 +51,13 @@ public struct Lane: Equatable, Sendable {
 struct Backlog<Item> {
     private final class Branch {
         let key: UInt64
-        /// The time that the branch has used. Each turn that it skips subtracts one turn's time.
+        /// The time that the branch has used.
+        ///
+        /// Each turn that it skips subtracts one turn's time.
         var usedNanos: UInt64 = 0
-        /// In the order of their turns. An empty one stays until its used time is below one turn.
+        /// In the order of their turns.
+        ///
+        /// An empty one stays until its used time is below one turn.
         var branches: [Branch] = []
         /// Only at the lowest level.
         var queue: RequestQueue<Item>?

@@ -24,8 +24,9 @@ enum Limits {
     /// Bytes of a body at /u/: providers send 26 to 300; a valid token is never answered 413, so
     /// there is room for whatever a proxy adds.
     static let optOutBodyBytes = 65_536
-    /// The most nanoseconds that one slice counts for when jobs and backlogs share time. A click
-    /// in a backlog can wait that long for the jobs to catch up.
+    /// The most nanoseconds that one slice counts for when jobs and backlogs share time.
+    ///
+    /// A click in a backlog can wait that long for the jobs to catch up.
     static let longestLeadNanos: UInt64 = 20_000_000
     /// Milliseconds between looks for callers that the node loop never answered: an eighth of what
     /// they have waited by then.

@@ -40,7 +40,10 @@ const functionsLink = () => make("a", { href: "#functions" }, "Open Functions");
 
 /** The node's findings; `isHealthy` is whether the rest of the page has nothing against it. */
 function problems(status, isHealthy) {
-  const urgent = ["cache_lost", "function_failing", "grant_inactive"];
+  const urgent = [
+    "cache_lost", "function_failing", "function_overload", "grant_inactive", "log_stalled",
+    "key_file_stalled", "dns",
+  ];
   const found = status.findings.filter((one) => one.kind !== "advice")
     .concat(status.notes.filter((one) => urgent.includes(one.cause)))
     .map((one) => [

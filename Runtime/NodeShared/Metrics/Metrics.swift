@@ -22,6 +22,7 @@ package final class LoopMetrics: Sendable {
     package let refusedRequests = Gauge()
     package let crowded = Gauge()
     package let overMemory: Gauge = Gauge()
+    package let departedCalls: Gauge = Gauge()
     package let turnedAway = Gauge()
     package let busyNanos = Gauge()
     /// Rises twice a second while the worker thread runs.
@@ -211,6 +212,7 @@ extension MetricsPage {
         page.sum(.refused, "counter", loops.map { UInt64($0.refusedRequests.now) })
         page.sum(.crowded, "counter", loops.map { UInt64($0.crowded.now) })
         page.sum(.overMemory, "counter", loops.map { UInt64($0.overMemory.now) })
+        page.sum(.departedCalls, "gauge", loops.map { UInt64($0.departedCalls.now) })
         page.sum(.turnedAway, "counter", loops.map { UInt64($0.turnedAway.now) })
         page.listeners(node.listeners)
         page.caches(node, loops)

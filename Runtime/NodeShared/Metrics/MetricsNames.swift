@@ -101,6 +101,7 @@ enum MetricName: String, CaseIterable {
     case functionPostponed = "quell_function_postponed_total"
     case functionServerErrors = "quell_function_responses_5xx_total"
     case functionOverload = "quell_function_overload_total"
+    case departedCalls = "quell_function_departed_calls"
     case functionReverted = "quell_function_reverted_state"
     case keptBytes = "quell_function_kept_bytes"
     case keptLimit = "quell_function_kept_limit_bytes"
@@ -313,7 +314,9 @@ enum MetricName: String, CaseIterable {
             "Messages postponed because the active check failed, and requests refused because "
                 + "a function that can suppress failed."
         case .functionOverload:
-            "Calls that waited too long for an overloaded function, by outcome."
+            "Calls that waited too long for an overloaded function, by outcome: left, refused "
+                + "or dropped."
+        case .departedCalls: "Calls that wait for a function although their callers have left."
         case .functionReverted:
             "Whether the function was rolled back automatically and not activated again "
                 + "since (1 or 0)."

@@ -406,6 +406,7 @@ final class ServingLoop: Turn {
         }
         lastTurnNanos = now
         door.metrics.sweeps.add()
+        door.metrics.departedCalls.set(httpServer?.departedCallsCount ?? 0)
         worker.watchNodeLoop()
         door.metrics.busyNanos.set(Int(clamping: Clock.threadNanoseconds()))
     }

@@ -215,5 +215,6 @@ def test_departed_calls_leave_room_for_other_large_bodies(hook):
         with contextlib.closing(link):
             return int(link.sock.recv(12).split()[1])
     eventually(lambda: status() == 503, "the function's queue takes no more large bodies")
+    eventually(lambda: node.metric("quell_function_departed_calls") > 0, "the gauge")
     assert len(Api(node, hook.key).check_many([address() for _ in range(500)])) == 500
     assert ran_at(waiting[3])

@@ -40,7 +40,7 @@ struct FnDev: ParsableCommand {
         var seen: [String] = []
         var done = 0
         var hasDeployed: Bool = false
-        var output: HandlerOutput?
+        var output: FunctionOutput?
         while rounds == 0 || done < rounds {
             seen = awaitChange(from: seen, printing: &output)
             done += 1
@@ -57,7 +57,7 @@ struct FnDev: ParsableCommand {
                         isForced: true
                     ).report(doors, isDryRun: false)
                 }
-                if output?.name != packed.name { output = HandlerOutput(packed.name, doors) }
+                if output?.name != packed.name { output = FunctionOutput(packed.name, doors) }
                 let deployment = try Deployer(doors).deploy(packed)
                 hasDeployed = true
                 let digest = String(packed.digest.prefix(12))
@@ -72,7 +72,7 @@ struct FnDev: ParsableCommand {
     }
 
     /// Returns the folder's state once it differs from `seen`.
-    private func awaitChange(from seen: [String], printing output: inout HandlerOutput?) -> [String]
+    private func awaitChange(from seen: [String], printing output: inout FunctionOutput?) -> [String]
     {
         var now: [String] = seen
         for (number, _) in Polling(every: .milliseconds(200)).enumerated() {

@@ -4,7 +4,7 @@ import Client
 import CommandSupport
 
 /// Follows the logs of one function on all nodes, from the moment of its creation.
-struct HandlerOutput {
+struct FunctionOutput {
     let name: String
     private let doors: Endpoints
     /// Each node's last response.
@@ -28,8 +28,8 @@ struct HandlerOutput {
         }
         for (key, log) in round.logs.sorted(by: { $0.key < $1.key }) {
             let before: FnLogs.Log? = seen.updateValue(log, forKey: key)
-            HandlerOutput.printLines(of: log, since: before)
-            HandlerOutput.printFailures(of: log, since: before, initial: initial[key])
+            FunctionOutput.printLines(of: log, since: before)
+            FunctionOutput.printFailures(of: log, since: before, initial: initial[key])
         }
         if let digest = round.reverted, digest != reverted {
             note("version \(digest.prefix(12)) was rolled back; an earlier save serves")
