@@ -72,7 +72,8 @@ struct FnDev: ParsableCommand {
     }
 
     /// Returns the folder's state once it differs from `seen`.
-    private func awaitChange(from seen: [String], printing output: inout FunctionOutput?) -> [String]
+    private func awaitChange(from seen: [String], printing output: inout FunctionOutput?)
+        -> [String]
     {
         var now: [String] = seen
         for (number, _) in Polling(every: .milliseconds(200)).enumerated() {
