@@ -254,6 +254,11 @@ def test_resets_arrive_and_newsletters_do_not_while_all_nodes_are_stopped(
 
 
 UNDER_GEVENT = """
+import sys, time
+class SlowDisk:  # Threads that need this module at the same time wait for each other.
+    def find_spec(self, name, *_, sleep=time.sleep):
+        if name == "stringprep": sleep(0.3)
+sys.meta_path.insert(0, SlowDisk())
 from gevent import monkey; monkey.patch_all()
 import asyncio, os, socket, gevent
 from quell_client import Client

@@ -8,6 +8,7 @@ The classes here use what gevent has replaced, and share no gevent lock between 
 # mypy: disable-error-code="import"
 
 import asyncio
+import codecs
 import concurrent.futures
 import contextlib
 import functools
@@ -105,6 +106,8 @@ def start_loop(serve: Callable[[NativeLoop], None]) -> Tuple[NativeLoop, NativeT
     """Makes the loop in its own thread, because a gevent socket belongs to its creator's thread."""
     import gevent
     gevent.get_hub()  # The first hub imports modules, which must not wait for a blocked thread.
+    # A name lookup imports this codec, and threads that wait for an import can hang under gevent.
+    codecs.lookup("idna")
     made: List[Any] = []
     ready = original("_thread", "allocate_lock")()
 
