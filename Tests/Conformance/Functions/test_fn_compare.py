@@ -339,10 +339,9 @@ def test_a_node_of_0_7_0_is_named_and_stays_connected(fresh, tmp_path):
         site = Site(cluster, old)
         good, new = site.activate(hook(tmp_path)), hook(tmp_path, "if (e.email) " + STORE)
         if quell("--version", program=RELEASED).stdout.split()[1] != "0.7.0":
-            with site.comparing(new, time="1h"):  # Later releases take part.
-                eventually(lambda: {"c7", "r7"} <= {
-                    one["name"] for one in site.row()["comparison"]["nodes"]
-                    if one["state"] != "silent"}, "both shadows report")
+            with site.comparing(new) as job:  # Later releases take part, and get all the traffic.
+                site.send_events("stop")
+            assert job.returncode == 0 and site.row()["digest"] != good, job.said
             return
         nodes = cluster.nodes + old
         logged = [node.log.stat().st_size for node in nodes]
