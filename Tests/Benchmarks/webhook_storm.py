@@ -101,8 +101,7 @@ def webhook_rows(session: Session) -> list[Row]:
     with session.node("--loops", "1") as node:
         hook, work = deployed(session, node)
         request = hook.request("basic", work)
-        cost = statistics.median(
-            timed(lambda: call(node.http, "POST", *request)) for _ in range(20))
+        cost = min(timed(lambda: call(node.http, "POST", *request)) for _ in range(40))
         calls = asyncio.run(click_seconds(node, hook.request("basic", work, address()))) / cost
         share = asyncio.run(share_in_time(node, request, cost))
     return rows + [
