@@ -6,24 +6,24 @@ import CommandSupport
 /// Follows the logs of one function on all nodes, from the moment of its creation.
 struct FunctionOutput {
     let name: String
-    private let doors: Endpoints
+    private let nodes: Endpoints
     /// Each node's last response.
     private var seen: [String: FnLogs.Log] = [:]
     /// Each node's first response, whose failures happened before this command.
     private var initial: [String: FnLogs.Log] = [:]
     private var reverted: String?
 
-    init(_ name: String, _ doors: Endpoints) {
+    init(_ name: String, _ nodes: Endpoints) {
         self.name = name
-        self.doors = doors
+        self.nodes = nodes
         // The next deploy reports a cluster that cannot be reached.
-        guard let round = try? FnLogs.poll(name, doors, debugs: true) else { return }
+        guard let round = try? FnLogs.poll(name, nodes, debugs: true) else { return }
         (initial, seen, reverted) = (round.logs, round.logs, round.reverted)
     }
 
     /// Prints what the nodes have recorded since the last call, on standard error.
     mutating func printNews() {
-        guard let round = try? FnLogs.poll(name, doors, debugs: true), !round.logs.isEmpty else {
+        guard let round = try? FnLogs.poll(name, nodes, debugs: true), !round.logs.isEmpty else {
             return
         }
         for (key, log) in round.logs.sorted(by: { $0.key < $1.key }) {
