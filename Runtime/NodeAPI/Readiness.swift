@@ -3,7 +3,7 @@
 //     /readyz                   an `allow` may be answered here, now
 //     /readyz?for=unsubscribe   an opt-out that comes now gets on to the disk here
 //     /readyz?for=voter         the first, and this node counts toward a majority
-//     /readyz?for=stop          the majority does not need this node (Cluster's StopAnswer)
+//     /readyz?for=stop          neither the majority nor a queued call needs this node (StopAnswer)
 //
 // The node loop finds the first cause against it ten times a second and publishes its number; each
 // listener says it in words. A node loop that stands still publishes nothing, so the serving loops

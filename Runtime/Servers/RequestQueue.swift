@@ -17,6 +17,7 @@ final class RequestQueue<Item> {
     init(hasCalls: Bool) { self.hasCalls = hasCalls }
 
     var isEmpty: Bool { connected.isEmpty && departed.isEmpty }
+    var count: Int { connected.count + departed.count }
     var departedCount: Int { departed.count }
 
     func append(_ item: Item, nowNanos: UInt64) { connected.append((item, nowNanos)) }

@@ -116,9 +116,29 @@ import Testing
     }
 
     /// The first voter asks at this second.
-    private func ask(_ drain: inout Drain, _ states: String, at second: UInt64) -> StopAnswer {
+    private func ask(
+        _ drain: inout Drain,
+        _ states: String,
+        calls: Int = 0,
+        at second: UInt64
+    ) -> StopAnswer {
         let now: RunningTime = RunningTime(nanos: second * 1_000_000_000)
-        return drain.asked(of: NodeID(raw: 1), in: health(states), at: now)
+        return drain.asked(of: NodeID(raw: 1), in: health(states), queuedCalls: calls, at: now)
+    }
+
+    @Test("a drained node waits for its queued function calls, for at most two minutes")
+    func queuedCalls() {
+        var drain: Drain = Drain()
+        #expect(ask(&drain, "sss", calls: 7, at: 0) == .spare)
+        drain.drained(at: .distantPast)
+        #expect(ask(&drain, "dss", calls: 7, at: 500) == .callsQueued(7))
+        #expect(drain.state == .waiting)
+        #expect(ask(&drain, "wsx", calls: 7, at: 501) == .needed(without: ["n2"]))
+        #expect(ask(&drain, "wss", calls: 7, at: 619) == .callsQueued(7))
+        var emptied: Drain = drain
+        #expect(ask(&emptied, "wss", at: 619) == .spare)
+        #expect(ask(&drain, "wss", calls: 7, at: 620) == .callsOverdue(7))
+        #expect(drain.state == .mayStop)
     }
 
     @Test("a voter is waiting only from its first request until the first yes")

@@ -89,12 +89,12 @@ def test_platform_values_reach_the_pods() -> None:
 
 
 @pytest.mark.parametrize("voters, wait, delay", [
-    ({}, 600, 35), ({"stopWaitSeconds": 0, "readyDelaySeconds": 0}, 0, 0), ({"count": 1}, 0, 0),
+    ({}, 600, 35), ({"stopWaitSeconds": 0, "readyDelaySeconds": 0}, 0, 0), ({"count": 1}, 125, 0),
     ({"count": 5, "stopWaitSeconds": 2_000_000, "readyDelaySeconds": 9}, 2_000_000, 9)])
 def test_stop_wait_and_ready_delay(voters: Manifest, wait: int, delay: int) -> None:
-    """Cache nodes and a sole voter have neither. The hook's limit fits into the grace period."""
+    """Cache nodes and a sole voter wait only for calls. The limit fits into the grace period."""
     parts = render(USUAL | {"voters": voters})
-    for kind, expected in (("StatefulSet", (wait, delay)), ("Deployment", (0, 0))):
+    for kind, expected in (("StatefulSet", (wait, delay)), ("Deployment", (min(wait, 125), 0))):
         pod = only(parts, kind)["spec"]["template"]["spec"]
         container = pod["containers"][0]
         limit = re.search(r">= (\d+)", container["lifecycle"]["preStop"]["exec"]["command"][-1])

@@ -48,7 +48,8 @@ voters:
   # Before you lower `count`, remove the last pods with `quell voters remove`, and list them here.
   removed: []
   # Seconds that a terminating voter keeps voting, after preStopSeconds, while the majority needs
-  # it. The grace period grows by as much. With 0, it does not wait.
+  # it. The grace period grows by as much. With 0, it does not wait. Every pod also uses up to 125
+  # of these seconds to run its queued function calls.
   stopWaitSeconds: 600
   # Seconds before a started voter can become ready, so that an update continues only once the other
   # nodes can resolve its new address. Allow more than your DNS caches keep an answer. A sole voter

@@ -122,10 +122,12 @@ final class HealthWatch {
 
     /// Whether this node may stop; after a yes to a drained voter, no other voter counts on it.
     func askToStop() -> StopAnswer {
-        guard !node.config.isCache else { return .notVoting }
-        let health = ClusterHealth(voters: node.voters, members: members(with: peerReports))
         let (before, now): (DrainState, RunningTime) = (drain.state, node.now().running)
-        let answer: StopAnswer = drain.asked(of: node.identity.nodeID, in: health, at: now)
+        let calls: Int = node.doors.reduce(0) { $0 + $1.metrics.queuedCalls.now }
+        if node.config.isCache { return drain.delaying(.notVoting, forCalls: calls, at: now) }
+        let health = ClusterHealth(voters: node.voters, members: members(with: peerReports))
+        let answer: StopAnswer =
+            drain.asked(of: node.identity.nodeID, in: health, queuedCalls: calls, at: now)
         if drain.state != before { node.notices.reportSoon() }
         return answer
     }
@@ -214,9 +216,9 @@ final class HealthWatch {
         let next: String =
             switch cause {
             case .full: freeSpace
-            case .drained where isVoter && node.voters.slots.count > 1:
+            case .drained:
                 "wait until `/readyz?for=stop` on \(name) returns 200, and only then restart it"
-            case .workerStalled, .drained: "run `systemctl restart quell` on \(name)"
+            case .workerStalled: "run `systemctl restart quell` on \(name)"
             case .cloned: "run `systemctl stop quell` on the machine with the copied data directory"
             case .noCatalog: "run `quell tenant add NAME` and `quell key add`"
             case .learner, .noLease, .stale: "check the voters with `quell voters list`"

@@ -214,7 +214,8 @@ extension Operation {
                 .text,
                 "With `unsubscribe`, test whether the node can store opt-outs. With `voter`, also "
                     + "test whether it counts toward a majority. With `stop`, on the admin "
-                    + "listener, test instead whether the majority can do without it."
+                    + "listener, test instead whether the majority can do without it, and "
+                    + "whether a drained node has run its queued function calls."
             )
         ],
         as: "text/plain"

@@ -23,6 +23,7 @@ package final class LoopMetrics: Sendable {
     package let crowded = Gauge()
     package let overMemory: Gauge = Gauge()
     package let departedCalls: Gauge = Gauge()
+    package let queuedCalls: Gauge = Gauge()
     package let turnedAway = Gauge()
     package let busyNanos = Gauge()
     /// Rises twice a second while the worker thread runs.

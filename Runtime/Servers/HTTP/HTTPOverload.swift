@@ -47,6 +47,9 @@ extension Server {
         return bytes
     }
 
+    /// The waiting function calls, including those whose callers have left.
+    public final var queuedCallsCount: Int { backlog.callQueues.reduce(0) { $0 + $1.count } }
+
     /// The waiting function calls whose callers have left.
     public final var departedCallsCount: Int {
         backlog.callQueues.reduce(0) { $0 + $1.departedCount }

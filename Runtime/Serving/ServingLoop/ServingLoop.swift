@@ -407,6 +407,7 @@ final class ServingLoop: Turn {
         lastTurnNanos = now
         door.metrics.sweeps.add()
         door.metrics.departedCalls.set(httpServer?.departedCallsCount ?? 0)
+        door.metrics.queuedCalls.set(httpServer?.queuedCallsCount ?? 0)
         worker.watchNodeLoop()
         door.metrics.busyNanos.set(Int(clamping: Clock.threadNanoseconds()))
     }

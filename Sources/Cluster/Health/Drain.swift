@@ -12,6 +12,9 @@ extension Limits {
     /// Nanoseconds that a needed voter waits for a lost majority to return: Kubernetes restarts
     /// another voter's container after 10 s, and the rest is for that node's start.
     static let majorityReturnNanos: UInt64 = 30_000_000_000
+    /// Nanoseconds that a drained node waits for its queued function calls. The wait must end,
+    /// because a node without a load balancer keeps receiving new calls.
+    static let queuedCallsNanos: UInt64 = 120_000_000_000
 }
 
 /// How far a voter has come on its way to a stop; the raw value is the cause of its note.
@@ -53,6 +56,7 @@ public struct Drain: Sendable {
     public private(set) var state: DrainState = .serving
     private var drainedAt: RunningTime = .distantPast
     private var majorityReturn: Deadline?
+    private var callsEnd: Deadline?
 
     /// A node that serves.
     public init() {}
@@ -62,10 +66,25 @@ public struct Drain: Sendable {
         if state == .serving { (state, drainedAt) = (.drained, now) }
     }
 
+    /// Turns a yes into a no while function calls are queued on a drained node.
+    ///
+    /// A queued call may be an opt-out that its caller does not repeat, and a stop would lose it.
+    public mutating func delaying(
+        _ answer: StopAnswer,
+        forCalls count: Int,
+        at now: RunningTime
+    ) -> StopAnswer {
+        guard answer.mayStop, state != .serving, count > 0 else { return answer }
+        let deadline: Deadline = callsEnd ?? Deadline(after: Limits.queuedCallsNanos, from: now)
+        callsEnd = deadline
+        return deadline.hasPassed(at: now) ? .callsOverdue(count) : .callsQueued(count)
+    }
+
     /// Answers whether the node `id` may stop, and advances its state if it was drained.
     public mutating func asked(
         of id: NodeID,
         in health: ClusterHealth,
+        queuedCalls: Int,
         at now: RunningTime
     ) -> StopAnswer {
         let nanos: UInt64 = now.nanos(since: drainedAt)
@@ -76,8 +95,9 @@ public struct Drain: Sendable {
             // A dropped connection or a slow disk must not end a long wait for good.
             if majorityReturn?.hasPassed(at: now) == false { answer = .recentlyNeeded }
         case .spare, .soleVoter, .allDraining: majorityReturn = nil
-        case .announcing, .recentlyNeeded: break
+        case .announcing, .recentlyNeeded, .callsQueued, .callsOverdue: break
         }
+        answer = delaying(answer, forCalls: queuedCalls, at: now)
         if state == .drained || state == .waiting { state = answer.mayStop ? .mayStop : .waiting }
         return answer
     }

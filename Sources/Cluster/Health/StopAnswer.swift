@@ -22,12 +22,16 @@ public enum StopAnswer: Equatable, Sendable {
     case needed(without: [String])
     /// Waiting seems to protect nothing, but the majority needed this voter a moment ago.
     case recentlyNeeded
+    /// The majority does not need this node, but so many function calls have yet to run.
+    case callsQueued(Int)
+    /// So many function calls are still queued, but the wait for them has ended.
+    case callsOverdue(Int)
 
     /// Whether the answer is yes.
     public var mayStop: Bool {
         switch self {
-        case .spare, .soleVoter, .notVoting, .majorityLost, .allDraining: true
-        case .announcing, .needed, .recentlyNeeded: false
+        case .spare, .soleVoter, .notVoting, .majorityLost, .allDraining, .callsOverdue: true
+        case .announcing, .needed, .recentlyNeeded, .callsQueued: false
         }
     }
 
@@ -41,6 +45,9 @@ public enum StopAnswer: Equatable, Sendable {
         case .allDraining: "every reachable voter is draining"
         case .announcing: "the other voters are being told that this one is draining"
         case .recentlyNeeded: "the majority needed this voter a moment ago, and may recover"
+        case .callsQueued(let count): "queued function calls have yet to run (\(count))"
+        case .callsOverdue(let count):
+            "the wait for queued function calls has ended; a stop may lose those left (\(count))"
         case .needed([]): "the other voters are not connected to each other; see `quell status`"
         case .needed(let names):
             "the majority needs this voter while it cannot count on "

@@ -144,6 +144,21 @@ def test_the_newest_go_first_once_callers_leave_and_theirs_still_run(hook):
     assert "function crm on n1" in quell("doctor", "--cluster", node.cluster.file).stdout
 
 
+def test_a_drained_node_may_stop_only_after_its_queued_calls(hook):
+    node, people = hook.node, [address() for _ in range(400)]
+    links = long_queue(hook, lambda at: hook.request("basic", 2 * hook.call_work, people[at]))
+    with stopped(node):
+        for link in links[::2]:
+            link.close()
+    eventually(lambda: node.metric("quell_function_departed_calls") > 0, "the gauge")
+    node.signal(signal.SIGUSR1)
+    eventually(lambda: "stopping" in call(node.admin, "GET", "/readyz").text, "the drain")
+    eventually(lambda: call(node.admin, "GET", "/readyz?for=stop").status == 200, "the calls run")
+    node.stop()
+    restart(hook)
+    assert {Api(node, hook.key).decision(person) for person in people} == {"deny"}
+
+
 @pytest.mark.slow
 def test_a_caller_is_refused_after_30_seconds_with_a_status_that_it_retries(hook):
     node, person = hook.node, address()

@@ -47,11 +47,11 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* A script that waits while the majority needs this voter, for at most the given seconds. The
+{{/* A script that waits while the node must not stop, for at most the given seconds. The
 image has no HTTP client. Any other answer ends the wait: that of an earlier release, a closed port,
 or 30 seconds of silence. If time runs out, the script fails, so that Kubernetes records the event
 FailedPreStopHook. */}}
-{{- define "quell.waitForMajority" -}}
+{{- define "quell.waitToStop" -}}
 refusal() {
   exec 3<>"/dev/tcp/${QUELL_METRICS_LISTEN:-127.0.0.1}/8107" || return
   printf 'GET /readyz?for=stop HTTP/1.0\r\n\r\n' >&3
@@ -89,8 +89,9 @@ keys, key files, readiness path, mounts and volumes. */}}
   {{- $_ := set $config "insecure_listen" true -}}
 {{- end -}}
 {{- range $layer := list .config $values.config }}{{ range $key, $value := $layer }}{{ $_ := set $config $key $value }}{{ end }}{{ end -}}
-{{- /* Cache nodes and a sole voter have no majority to protect. */ -}}
-{{- $stopWait := 0 }}{{ $readyDelay := 0 -}}
+{{- /* Cache nodes and a sole voter have no majority to protect. They wait only for queued function
+calls, which the node itself limits to two minutes. */ -}}
+{{- $stopWait := min 125 (int $values.voters.stopWaitSeconds) }}{{ $readyDelay := 0 -}}
 {{- if and (not .config.storage_mode) (gt (int $values.voters.count) 1) -}}
   {{- $stopWait = int $values.voters.stopWaitSeconds }}{{ $readyDelay = int $values.voters.readyDelaySeconds -}}
 {{- end -}}
@@ -161,7 +162,7 @@ containers:
             - sh
             - -c
             - {{ print $drain `; kill -USR1 1; exec bash -c "$0"` | quote }}
-            - {{ include "quell.waitForMajority" $stopWait | quote }}
+            - {{ include "quell.waitToStop" $stopWait | quote }}
         {{- else }}
         exec: {command: [sh, -c, {{ quote $drain }}]}
         {{- end }}
