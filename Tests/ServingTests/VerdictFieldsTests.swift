@@ -11,7 +11,7 @@ import Wire
 
 @Suite struct VerdictFieldsTests {
     /// Rules run after a scan, on the cache node, and their denials never take the fast path.
-    static let setOnlyByRules = ["notBeforeMillis", "ruleCause"]
+    static let setOnlyByRules: Set = ["notBeforeMillis", "ruleCause"]
 
     /// Sets every field that does not come from a rule.
     static func denial(_ reason: Reason) -> Verdict {
@@ -24,7 +24,7 @@ import Wire
         let unset = zip(Mirror(reflecting: Self.denial(.complaint)).children, defaults)
             .filter { String(reflecting: $0.0.value) == String(reflecting: $0.1.value) }
             .compactMap { $0.0.label }
-        #expect(unset.sorted() == Self.setOnlyByRules, "set the new field in `denial` above")
+        #expect(Set(unset) == Self.setOnlyByRules, "set the new field in `denial` above")
     }
 
     @Test("the fast path writes every field of a verdict", arguments: Reason.known)
