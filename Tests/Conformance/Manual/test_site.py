@@ -5,7 +5,10 @@ questions.tsv has a new user's questions, each with the pages that answer it (mo
 
 import functools
 import http.server
+import os
 import shutil
+import signal
+import socket
 import subprocess
 import threading
 from html.parser import HTMLParser
@@ -14,7 +17,7 @@ from urllib.parse import unquote, urljoin, urlsplit
 
 import pytest
 
-from cluster import DEADLINE, ROOT, eventually
+from cluster import DEADLINE, ROOT, eventually, is_heard
 
 pytestmark = [
     pytest.mark.integration,
@@ -125,3 +128,25 @@ def test_search_answers_eight_of_ten_questions(search):
 @pytest.mark.slow
 def test_search_takes_punctuation_as_text(search):
     assert "Docs/reference/import.md" in search("import: --ignore-column")[:3]
+
+
+@pytest.mark.slow
+def test_make_manual_serves_more_pages_than_a_browser_has_connections(tmp_path):
+    from browser import Browser
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        port = unused.getsockname()[1]
+    server = subprocess.Popen(["make", "manual", f"PORT={port}"], cwd=ROOT, start_new_session=True)
+    browser = Browser(tmp_path)
+    try:
+        eventually(lambda: is_heard(port), "the site is built")
+        # A blocked page waits for a minute, until an earlier page's connection ends.
+        browser.driver.set_page_load_timeout(40)
+        for page in sorted(ROOT.glob("Docs/operating/*.md"))[:10]:
+            path = page.relative_to(ROOT).with_suffix(".html")
+            browser.driver.get(f"http://127.0.0.1:{port}/{path}")
+            heading = browser.driver.find_element("tag name", "h1").text
+            assert page.read_text().startswith(f"# {heading}\n")
+    finally:
+        browser.driver.quit()
+        os.killpg(server.pid, signal.SIGTERM)
+        server.wait(DEADLINE)
