@@ -12,7 +12,7 @@ extension Limits {
     /// Nanoseconds that a needed voter waits for a lost majority to return: Kubernetes restarts
     /// another voter's container after 10 s, and the rest is for that node's start.
     static let majorityReturnNanos: UInt64 = 30_000_000_000
-    /// Nanoseconds that a drained node waits for its queued function calls. The wait must end,
+    /// Nanoseconds that a drained node waits for its queued function calls: the wait must end,
     /// because a node without a load balancer keeps receiving new calls.
     static let queuedCallsNanos: UInt64 = 120_000_000_000
 }
