@@ -10,7 +10,6 @@ import select
 import signal
 import socket
 import struct
-import time
 
 import pytest
 
@@ -171,16 +170,15 @@ def test_a_caller_is_refused_after_30_seconds_with_a_status_that_it_retries(hook
     with stopped(node):
         outlast(0.2)
         links[250].close()
-    # Newer calls keep coming, and now and then another caller leaves.
-    newer, leaving = links[-8:], iter(links[251:300])
-    while not select.select([links[201].sock], [], [], 0)[0]:
+    # Seconds of newer calls always wait, and now and then another caller leaves.
+    newer, leaving = {}, iter(links[251:390])
+    while not select.select([links[201].sock], [], [], 0.5 if newer else 0)[0]:
         next(leaving).close()
-        until = time.monotonic() + 1
-        while time.monotonic() < until:
-            newer.append(send(node, *request(0)))
-            if len(newer) > 20:
-                newer.pop(0).close()
-            outlast(0.003)
+        for answered in select.select(list(newer), [], [], 0)[0]:
+            newer.pop(answered).close()
+        while len(newer) < 400:
+            link = send(node, *request(0))
+            newer[link.sock] = link
     answers = [link.getresponse() for link in links[200:202]]
     assert [(one.status, one.headers["Retry-After"]) for one in answers] == [(503, "2"), (429, "2")]
     assert overload(node, "refused") >= 2 and Api(node, hook.key).decision(person) == "allow"
