@@ -8,7 +8,7 @@ import time
 import pytest
 
 from api import ONE_CLICK, Api, problem
-from cluster import DEADLINE, address, anonymous_bytes, call, eventually, quell, split
+from cluster import BINARY, DEADLINE, address, anonymous_bytes, call, eventually, quell, split
 
 CONNECTIONS = 200
 BODY = 4 << 20
@@ -85,7 +85,8 @@ def test_strangers_of_resp(fresh):
     node = fresh().node
     before = anonymous_bytes(node.pid)
     links = poured(node.resp, b"*10001\r\n$4\r\nMGET\r\n$4000000\r\n")
-    assert grown(node, before) < SMALL
+    # Under AddressSanitizer the figure is that of its allocator, which keeps freed buffers.
+    assert grown(node, before) < SMALL or ".build-address" in BINARY.parts
     assert answered(links[0]) == b"-REFUSED Protocol error: unauthenticated multibulk length\r\n"
     for link in links:
         link.close()
