@@ -26,11 +26,19 @@ def test_a_node_at_its_limit_admits_one_large_batch_and_all_small_requests(fresh
     node = limited(fresh(), "1MiB")
     api = Api(node)
     assert api.send("POST", "/v1/prepare", batch(1_000)).status == 200
-    with socket.create_connection(split(node.http), DEADLINE) as upload:
-        upload.sendall(
+    uploads = []
+
+    def is_admitted():
+        """The first batch may still hold its memory, in which case the upload is refused."""
+        uploads.append(socket.create_connection(split(node.http), DEADLINE))
+        uploads[-1].sendall(
             f"POST /v1/check HTTP/1.1\r\nHost: quell\r\nAuthorization: Bearer {api.key}\r\n"
-            "Content-Type: text/plain\r\nContent-Length: 4000000\r\n\r\n".encode() + bytes(3 << 20))
-        eventually(lambda: api.send("POST", "/v1/prepare", batch(1_000)).status == 503, "a refusal")
+            "Content-Type: text/plain\r\nContent-Length: 4000000\r\n"
+            "Expect: 100-continue\r\n\r\n".encode())
+        return uploads[-1].recv(12) == b"HTTP/1.1 100"
+    eventually(is_admitted, "room for the upload")
+    with uploads.pop() as upload:
+        upload.sendall(bytes(3 << 20))
         # New connections reach both threads. The long addresses are refused before they are read.
         for path, body in [("/v1/prepare", batch(1_000)), ("/v1/links", batch(1_000)),
                            ("/v1/check", batch(2_000)), ("/v1/check", batch(1_000, "a" * 60))] * 3:
@@ -38,7 +46,8 @@ def test_a_node_at_its_limit_admits_one_large_batch_and_all_small_requests(fresh
             assert (refused.status, refused.header("Retry-After")) == (503, "2"), refused
         assert api.send("POST", "/v1/prepare", batch(150)).status == 200
         assert one_click(node, api.token(address())).status == 200
-        eventually(lambda: node.metric("quell_memory_refused_total") == 13, "the count")
+        count = 12 + len(uploads)
+        eventually(lambda: node.metric("quell_memory_refused_total") == count, "the count")
     eventually(lambda: api.send("POST", "/v1/prepare", batch(1_000)).status == 200, "free memory")
 
 
