@@ -70,10 +70,13 @@ class Release:
         got = self.post("/v1/suppressions", {"stream": "marketing", "address": reader}, "quell")
         return got if isinstance(got, str) else "stored"
 
-    def wait_until_served(self):
-        """Waits until kube-proxy lists only pods that know the key and have a lease."""
-        eventually(lambda: all(self.check(address()) == "allow" for _ in range(20)),
-                   "decisions through the Service", every=1)
+    def wait_until_served(self, service="quell"):
+        """Waits until kube-proxy lists only pods that know the key and have a lease.
+
+        Each Service is routed separately, so one may work a second before another does.
+        """
+        eventually(lambda: all(self.check(address(), service) == "allow" for _ in range(20)),
+                   f"decisions through the Service {service}", every=1)
 
     def wait_until_replaced(self, old, names):
         """Waits until these pods are ready, and newer than in `old`, an earlier `kube.pods`."""

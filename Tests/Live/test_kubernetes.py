@@ -186,6 +186,7 @@ def test_services(kube):
     url, bulk = re.findall(r"https://[\w-]+\.default\.svc:8100", release.notes)
 
     def every_route_works():
+        release.wait_until_served("quell-voters")
         for _ in range(30):
             with Client([url], release.key, tls=release.tls) as client:
                 assert client.preferences(address(), stream="marketing")
