@@ -23,12 +23,19 @@ pytestmark = needs_engine
 CHECK = "/v1/check?stream=marketing&topic=news&address=ann@example.com"
 
 
+@contextlib.contextmanager
+def webhook(folder, caches=0):
+    """Its `node` is the cache node, if there is one."""
+    with Cluster(folder / "dev", "--loops", "1", caches=caches) as cluster:
+        hook = BusyWebhook(cluster, folder, *new_tenant(cluster))
+        hook.node = (cluster.caches or cluster.nodes)[0]
+        hook.log, hook.call_work = folder / "access.log", hook.work_for(8)
+        yield hook
+
+
 @pytest.fixture(scope="module")
 def deployed(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("busy")
-    with Cluster(folder / "dev", "--loops", "1") as cluster:
-        hook = BusyWebhook(cluster, folder, *new_tenant(cluster))
-        hook.log, hook.call_work = folder / "access.log", hook.work_for(8)
+    with webhook(tmp_path_factory.mktemp("busy")) as hook:
         yield hook
 
 
@@ -143,7 +150,8 @@ def test_the_newest_go_first_once_callers_leave_and_theirs_still_run(hook):
     assert "function crm on n1" in quell("doctor", "--cluster", node.cluster.file).stdout
 
 
-def test_a_drained_node_may_stop_only_after_its_queued_calls(hook):
+def drain_and_stop_during_opt_outs(hook):
+    """Returns the recipients whose opt-outs were queued when the drain began."""
     node, people = hook.node, [address() for _ in range(400)]
     links = long_queue(hook, lambda at: hook.request("basic", 2 * hook.call_work, people[at]))
     with stopped(node):
@@ -154,8 +162,20 @@ def test_a_drained_node_may_stop_only_after_its_queued_calls(hook):
     eventually(lambda: "stopping" in call(node.admin, "GET", "/readyz").text, "the drain")
     eventually(lambda: call(node.admin, "GET", "/readyz?for=stop").status == 200, "the calls run")
     node.stop()
+    return people
+
+
+def test_a_drained_node_may_stop_only_after_its_queued_calls(hook):
+    people = drain_and_stop_during_opt_outs(hook)
     restart(hook)
-    assert {Api(node, hook.key).decision(person) for person in people} == {"deny"}
+    assert {Api(hook.node, hook.key).decision(person) for person in people} == {"deny"}
+
+
+def test_a_drained_cache_node_delivers_its_queued_opt_outs_before_it_stops(tmp_path):
+    with webhook(tmp_path, caches=1) as hook:
+        people = drain_and_stop_during_opt_outs(hook)
+        at_voter = Api(hook.node.cluster.node, hook.key)
+        assert {at_voter.decision(person) for person in people} == {"deny"}
 
 
 @pytest.mark.slow
