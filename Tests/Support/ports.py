@@ -6,6 +6,10 @@ import socket
 
 # Below the ports that Linux gives to outgoing connections.
 FIRST_PORT, LAST_PORT, RANGE_PORTS = 15_000, 32_000, 1_000
+# The nodes of a sample in Tests/Released still connect to the ports on which they were written.
+# If a second copy of that sample listened there, both copies would refuse writes as clones.
+SAMPLE_BASES = (18_000, 18_100, 21_000, 26_000, 26_300, 28_000, 29_000)
+SAMPLE_PORTS = {base + offset for base in SAMPLE_BASES for offset in range(30)}
 CLAIMS = []
 # The blocks of ten ports in this process's ranges, the one used longest ago first.
 BLOCKS = collections.deque()
@@ -22,7 +26,8 @@ def free_block(count=1):
             base = BLOCKS[0]
             BLOCKS.rotate(-1)
             if base % RANGE_PORTS + 10 * count <= RANGE_PORTS and all(
-                    free_port(base + offset) for offset in range(10 * count)):
+                    port not in SAMPLE_PORTS and free_port(port)
+                    for port in range(base, base + 10 * count)):
                 BLOCKS.rotate(1 - count)
                 return base
         first = claim_range()

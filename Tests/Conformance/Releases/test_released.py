@@ -3,13 +3,17 @@
 Tests/Released/README.md describes the samples.
 """
 
+import collections
+import gzip
+import re
 
 import pytest
 
+import ports
 from api import Api, call, one_click, visit
 from clock import clock_at
 from cluster import address, eventually
-from samples import accept, exported, forget_birth, running, since, start, unpack
+from samples import NAMES, SAMPLES, accept, exported, forget_birth, running, since, start, unpack
 
 # The time and method of each sample's consents, by commit. Release 0.1.0 stored no time.
 CONSENTS = {
@@ -133,3 +137,19 @@ def test_finalize_moves_its_log_and_loses_nothing(sample, clock):
             rows = exported(Api(node), told)
             assert set(told["marks"]) <= set(rows)
             assert len(rows) == len(told["marks"]) + len(readers)
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_no_test_gets_a_port_that_a_sample_remembers(name, monkeypatch):
+    archive = gzip.decompress((SAMPLES / f"{name}.tar.gz").read_bytes())
+    remembered = {int(port) for port in re.findall(rb"127\.0\.0\.1:(\d{5})", archive)}
+    assert remembered
+    # Another process may own these ports, so they are not probed.
+    monkeypatch.setattr(ports, "free_port", lambda port: True)
+    for port in remembered:
+        first = port - port % ports.RANGE_PORTS
+        blocks = range(first, first + ports.RANGE_PORTS, 10)
+        monkeypatch.setattr(ports, "BLOCKS", collections.deque(blocks))
+        for _ in blocks:
+            base = ports.free_block(3)
+            assert port not in range(base, base + 30), "add its base port to ports.SAMPLE_BASES"
