@@ -99,6 +99,20 @@ import Testing
         #expect(choice.improved(serving: 1, now: 0) == nil)
     }
 
+    @Test("a move does not give up the only ready node")
+    func keepsHealthyNode() {
+        let nodes = voters([.zone, .far, .zone])
+        var choice = HolderChoice(Array(all[..<3]))
+        choice.unavailable = ["n0"]
+        #expect(settle(&choice, nodes) == 0)
+        for unavailable: Set<String> in [[], ["n1"], ["n0", "n1"]] {
+            var moved = choice
+            moved.unavailable = unavailable
+            #expect(settle(&moved, nodes) == 1)
+            #expect(moved.dialed == [all[0], all[2]])
+        }
+    }
+
     @Test("equally near nodes get equal shares", arguments: [HolderDistance.zone, .region, .far])
     func spreads(distance: HolderDistance) {
         let found = shares(voters([distance, distance, distance]))

@@ -167,11 +167,14 @@ struct HolderChoice {
         return connected.filter { tier($0) == best }.sorted(by: isBefore)
     }
 
+    private func isUnavailable(_ address: PeerAddress) -> Bool {
+        upstreams[address].map { unavailable.contains($0.name) } ?? false
+    }
+
     private func isRested(_ address: PeerAddress, now: UInt64) -> Bool {
         guard let failed: UInt64 = failedNanos[address] else { return true }
-        let isDown: Bool = upstreams[address].map { unavailable.contains($0.name) } ?? false
         let rest: UInt64 = restNanos[address] ?? Limits.upstreamReturnNanos
-        return now >= failed + (isDown ? Limits.holderRestNanos : rest)
+        return now >= failed + (isUnavailable(address) ? Limits.holderRestNanos : rest)
     }
 
     /// Puts one of `--join` in the place of a learned address, or of the worse one if it may rank
@@ -186,6 +189,9 @@ struct HolderChoice {
         let ranked: [PeerAddress] = dialed.sorted(by: isBefore)
         guard let best = ranked.first, let worst = ranked.last else { return nil }
         let standIn: PeerAddress? = dialed.first { !join.contains($0) }
+        let leaving: PeerAddress = standIn ?? worst
+        // Keep the only ready node: the other may stop before the new connection works.
+        if !isUnavailable(leaving), dialed.contains(where: isUnavailable) { return nil }
         // With one node in the zone and a spare in the region, only another node of the zone would
         // be a gain. Untried addresses are then dialed only if the cluster may have such a node.
         let explores: Bool =
@@ -203,7 +209,7 @@ struct HolderChoice {
         }
         guard let address = candidates.min(by: isBefore),
             let next: Int = reserve.firstIndex(of: address),
-            let at: Int = dialed.firstIndex(of: standIn ?? worst)
+            let at: Int = dialed.firstIndex(of: leaving)
         else { return nil }
         let rest: UInt64 = restNanos[address] ?? Limits.upstreamReturnNanos
         restNanos[address] = min(2 * rest, Limits.holderRestNanos)

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from api import Api
-from cluster import Cluster, address, call, eventually, quell
+from cluster import Cluster, address, call, eventually, outlast, quell
 from fn import runs
 from joining import asked, joiner
 from relay import Resetting
@@ -17,6 +17,8 @@ from site_line import SiteLine
 FLAGS = ("--loops", "1", "--busy-wait-us", "0")
 CACHE = (("--storage-mode", "cache"),)
 START_SECONDS = 15
+RETURN_SECONDS = 10
+"""How long a cache node waits before it returns to an upstream node that it replaced."""
 CRAWL = 0.1
 """Mbit/s at which the handler's table takes over a minute."""
 
@@ -42,6 +44,10 @@ def start(stack, cluster, name, zone, peers, flags=CACHE):
             return call(node.http, "GET", "/readyz?for=unsubscribe").status == 200
     eventually(takes_opt_outs, f"{name} takes opt-outs")
     return node
+
+
+def upstream_names(node):
+    return {peer["name"] for peer in node.status()["peers"]}
 
 
 def with_table(parent):
@@ -144,14 +150,32 @@ def test_equally_near_voters_share_the_lookups_also_after_a_restart(fresh, stack
         sent = [now - then for now, then in zip(line.carried("up"), before, strict=True)]
         return min(sent) > 0.4 * sum(sent) > 2_000
 
-    def upstream():
-        return {peer["name"] for peer in node.status()["peers"]}
     eventually(is_shared, "lookups at both voters")
     cluster.node.stop()
-    eventually(lambda: upstream() == {"n2", "n3"}, "another voter")
+    eventually(lambda: upstream_names(node) == {"n2", "n3"}, "another voter")
     cluster.node.run()
-    eventually(lambda: upstream() == {"n1", "n2"}, "the return to n1")
+    eventually(lambda: upstream_names(node) == {"n1", "n2"}, "the return to n1")
     eventually(is_shared, "lookups at both voters again")
+
+
+def test_a_move_waits_while_the_kept_node_is_drained(fresh, stack):
+    """In a rolling restart, the drained node may stop just as the restarted one returns."""
+    cluster = fresh(*FLAGS[2:], nodes=3)
+    voters = [voter.entry["peer"] for voter in cluster.nodes[:2]]
+    replica = start(stack, cluster, "r1", "z1", voters, ())
+    node = start(stack, cluster, "c1", "z1", [*voters, replica.entry["peer"]])
+    eventually(lambda: upstream_names(node) == {"n1", "r1"}, "both nodes of the zone")
+    cluster.node.signal(signal.SIGUSR1)
+    outlast(2)  # The replica must answer once, or the cache node does not return to it.
+    replica.stop()
+    outside_zone = [{"n1", "n2"}, {"n1", "n3"}]
+    eventually(lambda: upstream_names(node) in outside_zone, "a voter in place of the replica")
+    replica.run()
+    outlast(RETURN_SECONDS + 2)
+    assert upstream_names(node) in outside_zone
+    cluster.node.stop()
+    cluster.node.run()
+    eventually(lambda: upstream_names(node) == {"n1", "r1"}, "the return to the zone")
 
 
 def test_a_drained_node_is_not_ready_anywhere(fresh):
