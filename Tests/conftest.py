@@ -30,7 +30,7 @@ def delete_segments(made):
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     """A node for the tests of one file, which none may stop. It must not leak what they sent."""
-    with Cluster(tmp_path_factory.mktemp("shared") / "dev", "--loops", "2") as made:
+    with Cluster(tmp_path_factory.mktemp("shared") / "dev", "--worker-threads", "2") as made:
         yield made
         assert_no_secrets(made)
     delete_segments(made)
@@ -56,7 +56,7 @@ def fresh(tmp_path):
     def start(*flags, name="dev", base=None, nodes=1, caches=0, directory=None, release=None,
               program=None):
         made = Cluster(
-            (directory or tmp_path) / name, "--loops", "2", *flags,
+            (directory or tmp_path) / name, "--worker-threads", "2", *flags,
             base=base, nodes=nodes, caches=caches)
         started.append(made)
         return made.start(release, program)

@@ -11,7 +11,8 @@ from subscribed import click_rate, http_rate, resp_rate
 
 def address_rows(session: Session) -> list[Row]:
     """addresses: a tenant that stores addresses, beside one that does not."""
-    with session.node("--loops", "1") as plain, session.node("--loops", "1") as storing:
+    with session.node("--worker-threads", "1") as plain, \
+            session.node("--worker-threads", "1") as storing:
         done = cluster.quell("addresses", "on", "--cluster", storing.cluster.file)
         if done.returncode:
             raise Failed(done.stderr)

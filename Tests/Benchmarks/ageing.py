@@ -32,7 +32,7 @@ def load(session: Session, node: Node, count: int) -> float:
 
 def nightly_row(session: Session, count: int, nights: int) -> Row:
     """The same list every night, with a restart before each but the first."""
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         seconds = [load(session, node, count)]
         first = sum(table_bytes(node).values()) / count
         for _ in range(nights - 1):
@@ -61,7 +61,7 @@ def opt_out_millis(node: Node) -> float:
 
 def runs_rows(session: Session, runs: int) -> list[Row]:
     """One recipient opts out in each of so many runs of three nodes, which a peer plays."""
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         api, reader, target = Api(node), cluster.address(), ["--cluster", node.cluster.file]
         api.suppress(reader)
         (key,) = cluster.eventually(lambda: table(node, b"marks"), "the record in the state")
@@ -123,7 +123,7 @@ def seal_rows(session: Session, counts: list[int]) -> list[Row]:
     """seal: peak memory of the first `quell seal`, and of a comparison with that ledger."""
     rows = []
     for count in counts:
-        with session.node("--loops", "1") as node:
+        with session.node("--worker-threads", "1") as node:
             session.say(f"{count:,} records, imported in {load(session, node, count):.0f} s")
             first = sealed(session, node, node.cluster.dir / "ledger")
             second = sealed(session, node, node.cluster.dir / "ledger", "--check")

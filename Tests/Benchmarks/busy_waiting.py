@@ -62,8 +62,8 @@ def busy_wait_rows(session: Session) -> list[Row]:
     """busy-wait: clicks with busy waiting beside clicks without, on one voter and on three."""
     rows = []
     for voters in (1, 3):
-        with session.nodes(voters, "--loops", "1", "--busy-wait-us", "0") as asleep, \
-                session.nodes(voters, "--loops", "1", "--busy-wait-us", "1000") as awake:
+        with session.nodes(voters, "--worker-threads", "1", "--busy-wait-us", "0") as asleep, \
+                session.nodes(voters, "--worker-threads", "1", "--busy-wait-us", "1000") as awake:
             for name, clicks in ((f"{PACE} clicks per second", paced),
                                  ("clicks back to back", back_to_back)):
                 rows += compared(session, f"{name}, voters: {voters}", clicks(session, asleep),

@@ -213,7 +213,7 @@ def site_rows(session, site, cache, cases):
 def cache_rows(session):
     """n: checks at a cache node of one loop beside its holder: hits, misses, Zipf's law."""
     flags = [] if rounds.is_beside else ["--site"]  # the other release may have no sites
-    with session.nodes(1, "--loops", "1", *flags, caches=1) as (holder, cache):
+    with session.nodes(1, "--worker-threads", "1", *flags, caches=1) as (holder, cache):
         people.load(holder, session.csv(session.marks), people.suppressed(session.marks))
         cases = [HITS, Case("misses", session.marks)]
         site = holder.cluster.site

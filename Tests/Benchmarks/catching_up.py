@@ -108,7 +108,7 @@ def catch_up_rows(session: Session, counts: list[int]) -> list[Row]:
     """catch-up: a voter returns after missing all clicks, and then a new node joins instead."""
     rows = []
     for count in counts:
-        with session.nodes(3, "--loops", "1") as (*voters, absent):
+        with session.nodes(3, "--worker-threads", "1") as (*voters, absent):
             absent.stop()
             session.say(f"{count:,} people click")
             clicked.fill(voters[0], people.suppressed(count))
@@ -122,7 +122,7 @@ def clicked_join_rows(session: Session, counts: list[int]) -> list[Row]:
     """join-clicks: a new node copies records from clicks from one idle node."""
     rows = []
     for count in counts:
-        with session.node("--loops", "1") as donor:
+        with session.node("--worker-threads", "1") as donor:
             session.say(f"{count:,} people click")
             clicked.fill(donor, people.suppressed(count))
             node, found = join(donor)

@@ -11,7 +11,7 @@ from writing import TABLE, Clicks
 def majority_rows(session):
     """h: one-click POST to one of three voters beside an insert with a synchronous standby."""
     rows = []
-    with session.nodes(3, "--loops", "1") as nodes, session.server(Postgres) as primary, \
+    with session.nodes(3, "--worker-threads", "1") as nodes, session.server(Postgres) as primary, \
             session.server(Postgres, primary):
         primary.wait_for_standby()
         primary.sql(TABLE)

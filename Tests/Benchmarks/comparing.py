@@ -95,7 +95,7 @@ def compare_rows(session: Session) -> list[Row]:
     full: list[float] = []
     quarter: list[float] = []
     large: list[float] = []
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         for name in ("check", "webhook"):
             deploy(session, node, session.dir / name)
         side, seconds = Https(session).serve([node]), session.seconds

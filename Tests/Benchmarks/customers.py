@@ -85,7 +85,7 @@ def retirement_stall(nodes: list[Node]) -> float:
 
 def measure(session: Session, count: int) -> Figures:
     """Measures three voters and a cache node with so many tenants."""
-    with session.nodes(3, "--loops", "1", "--busy-wait-us", "0", caches=1) as nodes:
+    with session.nodes(3, "--worker-threads", "1", "--busy-wait-us", "0", caches=1) as nodes:
         empty = cluster.anonymous_bytes(nodes[0].pid)
         untimed = max(count - ROUNDS * TIMED_SIGN_UPS, 0)
         sign_up_seconds(nodes, range(untimed))

@@ -83,7 +83,7 @@ def deployed_rows(session):
         return "/v1/check?" + urllib.parse.urlencode({
             "stream": "marketing", "topic": "news", "address": person.decode()}, safe="@")
     rows = []
-    with session.node("--loops", "1", "--functions", "wasm") as node:
+    with session.node("--worker-threads", "1", "--functions", "wasm") as node:
         people.add(people.resp(node), people.suppressed(KNOWN))
         settle(node)
         port = cluster.split(node.http)[1]
@@ -125,7 +125,7 @@ def is_answered(connection, path):
 
 def version_rows(session):
     """y: memory of a loaded version, cold start to the first wasm answer, sizes of the modules."""
-    with session.node("--loops", "1", "--functions", "wasm") as node:
+    with session.node("--worker-threads", "1", "--functions", "wasm") as node:
         names = [f"greet-{number}" for number in range(VERSIONS + 1)]
         for name in names:
             fn(session, "new", name)

@@ -16,7 +16,7 @@ from rounds import repeated
 from session import Row, Session, middle
 from site_line import SiteLine
 
-FLAGS = ("--loops", "1", "--busy-wait-us", "0")
+FLAGS = ("--worker-threads", "1", "--busy-wait-us", "0")
 CACHES = int(os.environ.get("QUELL_BENCH_CACHES", "0"))
 """Replaces the number of cache nodes of both rows. The line has 1 Mbit/s for each."""
 KEYS = 500_000

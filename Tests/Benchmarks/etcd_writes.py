@@ -73,7 +73,7 @@ def written(side: Side, session: Session) -> int:
 
 def etcd_rows(session: Session) -> list[Row]:
     """etcd: CPU time per opt-out on three voters, beside a put into three etcd nodes."""
-    with session.nodes(3, "--loops", "1") as nodes, contextlib.ExitStack() as stack:
+    with session.nodes(3, "--worker-threads", "1") as nodes, contextlib.ExitStack() as stack:
         ports, members = [session.block() for _ in range(3)], []
         for port in ports:
             members.append(Etcd(session.folder("etcd"), port, ports))

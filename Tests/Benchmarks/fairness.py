@@ -77,7 +77,7 @@ def one_round(bulk: Side, single: Side, size: int, seconds: int) -> tuple[float,
 def fairness_rows(session: Session) -> list[Row]:
     """fairness: a single check during another tenant's batches, on one worker thread with TLS."""
     https, rows = Https(session), []
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         set_mail_domain(node)
         _, key = new_tenant(node.cluster)
         bulk = https.serve([node])

@@ -130,7 +130,7 @@ def fill(session: Session, node: Node, count: int, source: str, has_external_ids
 
 def measure_records(session: Session, count: int, source: str, has_external_ids: bool) -> Figures:
     """Gives one node so many records; the node is then joined, backed up and restarted."""
-    with session.node("--loops", "1") as donor:
+    with session.node("--worker-threads", "1") as donor:
         target = ["--cluster", donor.cluster.file]
         fill(session, donor, count, source, has_external_ids)
         node, figures = join(donor)
@@ -157,7 +157,7 @@ def measure_records(session: Session, count: int, source: str, has_external_ids:
 
 def measure_tenants(session: Session, count: int) -> Figures:
     """Gives one node so many more tenants, joins it, and adds API keys."""
-    with session.node("--loops", "1") as donor:
+    with session.node("--worker-threads", "1") as donor:
         begun = time.monotonic()
         keys = add_tenants(donor, count)
         created = time.monotonic() - begun

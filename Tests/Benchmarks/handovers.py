@@ -117,7 +117,7 @@ def handover_rows(session: Session) -> list[Row]:
 def part_rows(session: Session, flags: list[str]) -> list[Row]:
     """The parts on a node with these flags, and what clicks cost it."""
     trace = session.dir / "clicks.perf"
-    with session.node("--loops", "1", *flags) as node:
+    with session.node("--worker-threads", "1", *flags) as node:
         costs = [Row("t", f"processor at {rate:,} clicks a second",
                      f"{processor_share(node, rate, 4):.2f} cores") for rate in (100, 1_000)]
         driver = Clicks(session, node)

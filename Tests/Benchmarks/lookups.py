@@ -85,6 +85,7 @@ def size_rows(session: Session, plain: cluster.Node, node: cluster.Node, keys: i
 
 def table_rows(session: Session) -> list[Row]:
     """tables: the rate of a rule with one lookup, beside the same rule without it."""
-    with session.node("--loops", "1") as plain, session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as plain, \
+            session.node("--worker-threads", "1") as node:
         deploy(session, plain, rule(session.dir / "no-table", WITHOUT, 0))
         return [row for keys in SIZES for row in size_rows(session, plain, node, keys)]

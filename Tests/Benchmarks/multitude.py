@@ -88,5 +88,5 @@ def start_rows(node: cluster.Node, marks: int) -> list[Row]:
 
 def multitude_rows(session: Session, marks: int) -> list[Row]:
     """z: the import of very many people into one node, and its starts."""
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         return import_rows(session, node, marks) + start_rows(node, marks)

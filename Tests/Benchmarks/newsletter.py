@@ -28,7 +28,7 @@ CELL = ('<tr><td style="padding:8px;color:#333"><a href="https://shop.example/p?
         "Spring sale, all week long</a></td></tr>\n")
 HTML = CELL * 680 + f'<p><a href="{PLACEHOLDER}">Unsubscribe</a></p>\n'
 PUBLIC_URL = "https://u.example.com"
-FLAGS = ("--loops", "1", "--public-url", PUBLIC_URL)
+FLAGS = ("--worker-threads", "1", "--public-url", PUBLIC_URL)
 PROGRAMS = Path(__file__).with_name("Mailers")
 MESSAGES_PER_CALL = 8
 

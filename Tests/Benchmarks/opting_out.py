@@ -28,7 +28,7 @@ def costs(side: Side, seconds: int, nodes: list[Node]) -> list[float]:
 def opt_out_rows(session: Session) -> list[Row]:
     """opt-out: CPU time per write on three voters, beside Node with three durable Valkeys."""
     https, in_valkeys = Https(session), []
-    with session.nodes(3, "--loops", "1") as nodes, durable_valkeys(session) as valkeys, \
+    with session.nodes(3, "--worker-threads", "1") as nodes, durable_valkeys(session) as valkeys, \
             https.reference(session, valkeys, "durable") as theirs:
         ours = https.serve(nodes)
 

@@ -68,7 +68,7 @@ def paced_clicks(session: Session, nodes: list[Node], rate: int) -> tuple[float,
 def pace_rows(session: Session, voters: int, rate: int) -> list[Row]:
     """One pace; PostgreSQL has a synchronous standby if there are several voters."""
     costs = []
-    with session.nodes(voters, "--loops", "1") as nodes, contextlib.ExitStack() as servers:
+    with session.nodes(voters, "--worker-threads", "1") as nodes, contextlib.ExitStack() as servers:
         postgres = servers.enter_context(session.server(Postgres))
         if voters > 1:
             servers.enter_context(session.server(Postgres, postgres))
@@ -98,7 +98,7 @@ def apply_topics(session: Session, count: int, voters: int = 1) -> float:
     path = session.dir / "topics.json"
     stream = {"topics": {f"t{number}": {} for number in range(count)}}
     path.write_text(json.dumps({"tenants": {"shop": {"streams": {"news": stream}}}}))
-    with session.nodes(voters, "--loops", "1") as (node, *_):
+    with session.nodes(voters, "--worker-threads", "1") as (node, *_):
         command = [cluster.BINARY, "settings", "apply", path, "--cluster", node.cluster.file]
         begun = time.monotonic()
         run(command, 300)
@@ -121,7 +121,7 @@ def admin_rows(session: Session) -> list[Row]:
     """admin: changes of settings on three voters, each of which waits for a lease."""
     applied = repeated(lambda: apply_topics(session, 1_000, voters=3), session.rounds)
     numbers = itertools.count()
-    with session.nodes(3, "--loops", "1") as (node, *_):
+    with session.nodes(3, "--worker-threads", "1") as (node, *_):
         def add_keys(count: int = 20) -> float:
             begun = time.monotonic()
             for number in itertools.islice(numbers, count):
@@ -136,7 +136,7 @@ def admin_rows(session: Session) -> list[Row]:
 def miss_rows(session: Session) -> list[Row]:
     """cache-miss: single HTTP checks of recipients that a cache node has never seen."""
     recipients = map(people.address, itertools.count())
-    with session.nodes(1, "--loops", "1", caches=1) as (upstream, cache):
+    with session.nodes(1, "--worker-threads", "1", caches=1) as (upstream, cache):
         def rates() -> tuple[float, float]:
             unseen = itertools.islice(recipients, MISSES_PER_SECOND * session.seconds)
             requests = checks(session, cache, "misses", unseen)
@@ -168,8 +168,8 @@ def empty_start(cache: Node, role_account: str) -> float:
 def cache_start_rows(session: Session) -> list[Row]:
     """cache-start: the start of an empty cache node with a JavaScript rule, and without one."""
     fn(session, "new", "starting", "--like", "role-accounts")
-    with session.nodes(1, "--loops", "1", caches=1) as (_, plain), \
-            session.nodes(1, "--loops", "1", caches=1) as (upstream, scripted):
+    with session.nodes(1, "--worker-threads", "1", caches=1) as (_, plain), \
+            session.nodes(1, "--worker-threads", "1", caches=1) as (upstream, scripted):
         deploy(session, upstream, session.dir / "starting")
         measured = alternate(
             lambda: empty_start(plain, "allow"), lambda: empty_start(scripted, "deny"),

@@ -43,7 +43,7 @@ def rule_rows(session):
     fn(session, "new", "owned", "--like", "role-accounts")
     fn(session, "build", "owned")
     rows, tenants = [], []
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         for count in (1, TENANTS):
             while len(tenants) < count:
                 tenants.append(new_tenant(node.cluster))

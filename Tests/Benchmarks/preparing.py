@@ -77,7 +77,7 @@ def clock_rate(session: Session, node: Node, body: str) -> float:
 def prepare_rows(session: Session) -> list[Row]:
     """prepare: batches with TLS and a rule, beside Node with Valkey, and on two worker threads."""
     https, bodies, rows = Https(session), batches(session.marks), []
-    with session.node("--loops", "1", *PUBLIC_URL) as node:
+    with session.node("--worker-threads", "1", *PUBLIC_URL) as node:
         fill_nodes(session, [node])
         ours = https.serve([node])
         with session.server(Valkey) as valkey, https.reference(session, [valkey]) as signed:
@@ -87,7 +87,7 @@ def prepare_rows(session: Session) -> list[Row]:
                     set_mail_domain(node)
                 with https.reference(session, [valkey], mode) as equal:
                     rows += reference_rows(session, name, bodies, ours, equal, signed)
-        with session.node("--loops", "2", *PUBLIC_URL) as wide:
+        with session.node("--worker-threads", "2", *PUBLIC_URL) as wide:
             fill_nodes(session, [wide])
             set_mail_domain(wide)
             require_same_decisions(ours, https.serve([wide]), bodies[:5])

@@ -47,7 +47,8 @@ def rotate_link_secret(node: Node) -> None:
 
 def rotation_rows(session: Session) -> list[Row]:
     """rotations: a start before and after quarterly changes of the admin key and link secret."""
-    with session.nodes(1, "--loops", "1", "--busy-wait-us", "0", caches=1) as (voter, cache):
+    with session.nodes(1, "--worker-threads", "1", "--busy-wait-us", "0", caches=1) as (voter,
+                                                                                        cache):
         with contextlib.closing(Admin(voter)) as admin:
             keys = [admin.post("/v1/tenants", name=f"shop{number}", starter=True)["key"]
                     for number in range(TENANTS)]

@@ -174,7 +174,7 @@ def runtime_rows(session: Session) -> list[Row]:
     if kinds == [Njs]:
         session.say("deno is not in PATH, so it is left out")
     with contextlib.ExitStack() as stack:
-        node = stack.enter_context(session.node("--loops", "1"))
+        node = stack.enter_context(session.node("--worker-threads", "1"))
         others = [stack.enter_context(session.server(kind)) for kind in kinds]
         rows = [row for case in CASES for row in case_rows(session, node, others, case)]
         return [*rows, rule_row(session, node)]

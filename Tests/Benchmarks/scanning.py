@@ -108,7 +108,7 @@ def scan_rows(session: Session) -> list[Row]:
     stopped = [*people.suppressed(HITS.marks), *range(FIRST, FIRST + count, STOPPED)]
     people.write_csv(session.dir / "stopped.csv", stopped)
     rows = []
-    with session.nodes(1, "--loops", "1", caches=1) as nodes:
+    with session.nodes(1, "--worker-threads", "1", caches=1) as nodes:
         upstream, cache = nodes
         people.load(upstream, session.dir / "stopped.csv", stopped)
         settle(upstream)

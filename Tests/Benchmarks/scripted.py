@@ -71,7 +71,7 @@ def script_rows(session):
     asked = people.sample(KNOWN, 20_000)
     cores = os.sched_getaffinity(0)
     shared = {max(cores)}
-    with session.node("--loops", "1") as node, session.server(Redis) as redis, \
+    with session.node("--worker-threads", "1") as node, session.server(Redis) as redis, \
             session.server(NodeService, redis.port) as service:
         for connection in (people.resp(node), people.Resp(redis.port)):
             people.add(connection, people.suppressed(KNOWN))
@@ -112,7 +112,7 @@ def batch_rows(session):
     """rule-batch: compact batches of 10,000 through the TypeScript rule."""
     fn(session, "new", "batched", "--like", "role-accounts")
     body = b"\n".join(DENIED + people.sample(KNOWN, 9_998))
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         deploy(session, node, session.dir / "batched")
         headers = {"Authorization": f"Bearer {node.cluster.api_key}", "Content-Type": "text/plain",
                    "Accept": "application/octet-stream"}

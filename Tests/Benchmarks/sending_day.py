@@ -226,7 +226,7 @@ def wait_for_replicas(primary: Valkey) -> None:
 def sending_day_rows(session: Session) -> list[Row]:
     """sending-day: three voters with TLS and a rule, beside Node with one or three Valkeys."""
     https, bodies = Https(session), batches(session.marks)
-    with session.nodes(3, "--loops", "1", *PUBLIC_URL) as nodes, \
+    with session.nodes(3, "--worker-threads", "1", *PUBLIC_URL) as nodes, \
             session.server(Valkey) as valkey, durable_valkeys(session) as valkeys, \
             https.reference(session, [valkey]) as volatile, \
             https.reference(session, valkeys, "links", "durable") as durable:

@@ -167,7 +167,7 @@ class Session:
     def full_node(self):
         """A node with one serving loop and all marks, filled once and kept for later rows."""
         if "full" not in self.kept:
-            node = self.opened.enter_context(self.node("--loops", "1"))
+            node = self.opened.enter_context(self.node("--worker-threads", "1"))
             self.say(f"filling a node with {self.marks:,} marks")
             way = people.load(node, self.csv(self.marks), people.suppressed(self.marks))
             settle(node, 1_200)

@@ -327,7 +327,7 @@ def spread_row(what, goal, mine, other, measured, **figures):
 
 def calm_rows(session):
     """Five processes on loopback: alone, and while 1,000 other opt-outs a second go on."""
-    with session.nodes(HOSTS, "--loops", "1") as nodes, \
+    with session.nodes(HOSTS, "--worker-threads", "1") as nodes, \
             gossiping(session, ["127.0.0.1"] * HOSTS) as listeners, observed(nodes) as observer:
         yield spread_row("", True, *beside_serf(session, observer, listeners))
         load = Load(session, nodes, "load")
@@ -346,7 +346,7 @@ def calm_rows(session):
 
 def lossy_rows(session):
     """The same under load in namespaces whose packets are lost by chance, TCP and UDP alike."""
-    with session.networked(HOSTS, "--loops", "1") as (network, nodes), \
+    with session.networked(HOSTS, "--worker-threads", "1") as (network, nodes), \
             gossiping(session, map(network.host, range(HOSTS))) as listeners, \
             observed(nodes) as observer:
         for source in range(HOSTS):

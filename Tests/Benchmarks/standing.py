@@ -136,7 +136,7 @@ def watched(node, known, work):
 def disturbed(session, is_importing, is_slow):
     """The latencies of single checks on a fresh node, and the way in which it imported."""
     count = session.import_marks
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         people.add(people.resp(node), range(1_000_000_000, 1_000_001_000))
         path, ways = session.csv(count), ["no import"]
         ending = threading.Event()

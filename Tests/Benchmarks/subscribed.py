@@ -73,7 +73,8 @@ def click_rate(session, node, tag):
 def subscription_rows(session):
     """s: a tenant that uses all of it, beside one that uses none."""
     rows = []
-    with session.node("--loops", "1") as plain, session.node("--loops", "1") as full:
+    with session.node("--worker-threads", "1") as plain, \
+            session.node("--worker-threads", "1") as full:
         for node in (plain, full):
             people.load(node, session.csv(session.marks), people.suppressed(session.marks))
         use_everything(full, session.marks)

@@ -90,7 +90,7 @@ class Limited:
 def limited_node(session: Session, records: int) -> Limited:
     """The stopped node that both rows share."""
     if "limited" not in session.kept:
-        node = session.opened.enter_context(session.node("--loops", "1"))
+        node = session.opened.enter_context(session.node("--worker-threads", "1"))
         people.load(node, session.csv(records), people.suppressed(records))
         settle(node, PATIENCE_SECONDS)
         node.stop()

@@ -86,7 +86,7 @@ def deployed(session: Session, node: Node) -> tuple[BusyWebhook, int]:
 
 def webhook_rows(session: Session) -> list[Row]:
     rows = []
-    with session.nodes(3, "--loops", "1") as nodes:
+    with session.nodes(3, "--worker-threads", "1") as nodes:
         (hook, work), port = deployed(session, nodes[0]), session.block()
         config = filled("haproxy.cfg", nodes, port, None)
         with started("haproxy.cfg", config, session.dir) as balancer, \
@@ -98,7 +98,7 @@ def webhook_rows(session: Session) -> list[Row]:
                     f"127.0.0.1:{port}", nodes[0].cluster.api_key, hook.request(credential, work)))
                 rows.append(Row("fairness", f"checks that fail behind HAProxy beside 450 callers "
                                 f"({credential})", f"{failed} of 10", goal="0", is_met=not failed))
-    with session.node("--loops", "1") as node:
+    with session.node("--worker-threads", "1") as node:
         hook, work = deployed(session, node)
         request = hook.request("basic", work)
         cost = min(timed(lambda: call(node.http, "POST", *request)) for _ in range(40))

@@ -94,7 +94,7 @@ def networked(networks, tmp_path):
 
     def start(*flags, kind="any", nodes=3):
         made = Networked(
-            tmp_path / "dev", networks(nodes, kind), "--loops", "2", *flags, nodes=nodes)
+            tmp_path / "dev", networks(nodes, kind), "--worker-threads", "2", *flags, nodes=nodes)
         started.append(made)
         return made.start()
 

@@ -20,7 +20,7 @@ assert b"QUELL_FAULT_POINT" in BINARY.read_bytes(), "run `make faults`"
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters of this file's own."""
-    flags = ("--loops", "1", "--staleness-bound", "5s")
+    flags = ("--worker-threads", "1", "--staleness-bound", "5s")
     with Cluster(tmp_path_factory.mktemp("faults") / "dev", *flags, nodes=3) as cluster:
         yield cluster
 

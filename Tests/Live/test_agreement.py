@@ -27,7 +27,7 @@ SHORT_SETUPS = [providers.Setup(*words.split()) for words in (
 
 
 def play_in_new_cluster(folder, seeds, wrong_readers=None):
-    with Cluster(folder / "dev", "--loops", "2", *FLAGS, nodes=3, caches=2) as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "2", *FLAGS, nodes=3, caches=2) as cluster:
         sequences = play(cluster, seeds, wrong_readers)
     for segment in cluster.dir.glob("*/[0-9]*.log"):
         segment.unlink()

@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.integration,
 
 @pytest.fixture(scope="module")
 def own(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("streams") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("streams") / "dev", "--worker-threads", "1") as made:
         yield made
 
 

@@ -23,7 +23,8 @@ from cluster import DEADLINE, Cluster, address, eventually, free_block
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three nodes for both balancers."""
-    with Cluster(tmp_path_factory.mktemp("balanced") / "dev", "--loops", "2", nodes=3) as made:
+    with Cluster(tmp_path_factory.mktemp("balanced") / "dev", "--worker-threads", "2",
+                 nodes=3) as made:
         yield made
 
 

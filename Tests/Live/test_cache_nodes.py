@@ -23,7 +23,7 @@ SET = "marketing:news"
 def cache_node(cluster, name):
     """One that knows all voters and has an empty directory."""
     peers = [node.entry["peer"] for node in cluster.nodes]
-    return joiner(cluster, name, "z1", *peers, flags=(("--holds", "cache"),), run=False)
+    return joiner(cluster, name, "z1", *peers, flags=(("--storage-mode", "cache"),), run=False)
 
 
 def percentiles(seconds):

@@ -41,7 +41,7 @@ class Post:
         self.wires = {node.name: Wire(node) for node in cluster.nodes}
         self.node = joiner(
             cluster, name, "z1", *[wire.address for wire in self.wires.values()],
-            flags=(("--holds", "cache"),))
+            flags=(("--storage-mode", "cache"),))
         # Odd while its requests may fail.
         self.turn = 0
         self.chance = random.Random(name)

@@ -25,7 +25,7 @@ from joining import joiner
 Mount = Callable[..., SmallDisk]
 Fresh = Callable[..., Cluster]
 TEMPORARY, BROKEN, MISCONFIGURED = 75, 70, 78
-CACHE = (("--holds", "cache"),)
+CACHE = (("--storage-mode", "cache"),)
 PLACES = {"voter": "n3", "replica": "n4", "cache node": "c1"}
 IMPORT = "/v1/import?stream=marketing&topic=news"
 

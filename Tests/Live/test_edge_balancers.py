@@ -74,7 +74,8 @@ def balancer(name: str, nodes: list[Any], folder: Path) -> Iterator[SimpleNamesp
 
 @needs_engine
 def test_a_cut_off_site_loses_no_click(tmp_path: Path, figure: Callable[[str], None]) -> None:
-    with Cluster(tmp_path / "dev", "--loops", "1", "--busy-wait-us", "0", caches=3) as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1", "--busy-wait-us", "0",
+                 caches=3) as cluster:
         home, (dead, broken, keeper) = Home(cluster), cluster.caches
         mail = home.add_tenant("books")
         home.activate(Functions(cluster).stop("stop"))

@@ -93,7 +93,7 @@ class Fleet:
 @pytest.fixture(scope="module", params=[5, pytest.param(50, marks=pytest.mark.slow)])
 def fleet(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("fleet") / "dev"
-    with Cluster(folder, "--loops", "1", "--busy-wait-us", "0", nodes=3) as cluster, \
+    with Cluster(folder, "--worker-threads", "1", "--busy-wait-us", "0", nodes=3) as cluster, \
             contextlib.closing(SiteLine(cluster.nodes, 0, 1_000)) as line:
         yield Fleet(cluster, line, request.param)
 

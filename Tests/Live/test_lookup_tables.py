@@ -81,7 +81,7 @@ def stored(node):
 
 
 def test_a_block_list_through_many_updates(fresh, tmp_path):
-    cluster = fresh("--loops", "1", nodes=3, caches=2)
+    cluster = fresh("--worker-threads", "1", nodes=3, caches=2)
     nodes, folder = cluster.nodes + cluster.caches, example(tmp_path, "block-list")
     fixed = "".join(f"reader{2 * number}@example.net\n" for number in range(KEYS))
     traffic, digests, seconds = Traffic(), [], []
@@ -116,7 +116,7 @@ def test_a_block_list_through_many_updates(fresh, tmp_path):
             runs_everywhere(UPDATES - 1)
             started = time.monotonic()
             peers = [node.entry["peer"] for node in cluster.nodes]
-            new = joiner(cluster, "c-new", "z9", *peers, flags=(("--holds", "cache"),))
+            new = joiner(cluster, "c-new", "z9", *peers, flags=(("--storage-mode", "cache"),))
             joined = time.monotonic() - started
             asking.append(pool.submit(traffic.ask, new))
             nodes.append(new)

@@ -56,7 +56,7 @@ def test_ipv6(tmp_path):
         running.append(subprocess.Popen(
             [BINARY, "serve", "--name", name, "--data", tmp_path / name, "--listen", "::1",
              "--cluster-key", tmp_path / "keys" / "cluster.key", "--base-port", str(base),
-             "--loops", "1", *more], env={}, cwd="/", stdin=subprocess.DEVNULL,
+             "--worker-threads", "1", *more], env={}, cwd="/", stdin=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL))
 
     def members(base):

@@ -24,7 +24,7 @@ def test_two_stopped_under_load(fresh, history, figure, policy):
     """Two of three voters stopped (SIGSTOP), S = 5 s: the remaining node answers one-click 200
     `local` (`available`) or 503 (`strict`); check turns `unknown` for unmarked people after S;
     after healing all durable, digests equal, nothing lost."""
-    cluster = fresh(*FLAGS, "--policy", policy, nodes=3)
+    cluster = fresh(*FLAGS, "--write-policy", policy, nodes=3)
     crowd = Crowd(cluster, history, People(Api(cluster.node), 20_000))
 
     def strike():
@@ -145,7 +145,7 @@ def test_one_loop_stalled(fresh, figure):
     answered with what became durable meanwhile, never allowed; the other loop goes on."""
     if not stall.may_trace():
         pytest.skip("only root may trace a thread of a node")
-    cluster = fresh(*FLAGS, "--loops", "2", nodes=3)
+    cluster = fresh(*FLAGS, "--worker-threads", "2", nodes=3)
     node, reader = cluster.nodes[2], address()
     idle = [connected(cluster, node) for _ in range(32)]
     with stall.stalled(node.pid, "serving-0"):

@@ -110,7 +110,7 @@ def test_purge_with_faults(fresh: Callable[..., Cluster], tmp_path: Path, record
                          (("gone", records), ("quiet", 100), ("busy", 100)))
     wires = [Wire(first), Wire(second)]
     cache = joiner(three, "c1", "z1", *(wire.address for wire in wires),
-                   flags=(("--holds", "cache"),))
+                   flags=(("--storage-mode", "cache"),))
     eventually(lambda: len(cache.status()["peers"]) == len(wires), "both wires are in use")
     three.settle()
     assert stored_rows(away, "gone").keys() >= {

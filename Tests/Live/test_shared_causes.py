@@ -120,7 +120,7 @@ def with_mounts(fresh):
     def start(*flags, dev=()):
         node = fresh(*dev).node
         node.stop()
-        command = replaced(node.command, "--loops", 1)
+        command = replaced(node.command, "--worker-threads", 1)
         node.run(command=["unshare", "--mount", *command, *map(str, flags)])
         return node
     return start
@@ -242,7 +242,7 @@ def test_another_node_at_the_last_good_address(networks, closing, tmp_path):
     """n2 and n3 swap their addresses during the outage; afterwards only n1 has DNS, and slowly."""
     network = networks(3, "namespaces")
     names = closing(NameServer(tmp_path, network))
-    with by_name(Networked, names)(tmp_path / "dev", network, "--loops", "1") as cluster:
+    with by_name(Networked, names)(tmp_path / "dev", network, "--worker-threads", "1") as cluster:
         first, second, third = cluster.nodes
         names.silence()
         second.stop()

@@ -22,7 +22,7 @@ from samples import running, unpack
 
 pytestmark = pytest.mark.slow
 
-SHORT = {"QUELL_DARK_AFTER": "5s"}
+SHORT = {"QUELL_MAX_OFFLINE": "5s"}
 IS_FULL = os.environ.get("QUELL_LIVE") == "full"
 PATIENCE = 3 * DEADLINE if IS_FULL else DEADLINE
 
@@ -227,7 +227,7 @@ def test_all_disks_come_from_snapshots(disks, tmp_path, count, figure):
     for disk in disks:
         (disk.mount / "quell").mkdir(mode=0o700)
         (tmp_path / "dev" / disk.mount.parent.name).symlink_to(disk.mount / "quell")
-    with Cluster(tmp_path / "dev", "--loops", "2", nodes=3) as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "2", nodes=3) as cluster:
         files = {node: tmp_path / f"{node.name}.witness" for node in cluster.nodes}
         for node, file in files.items():
             node.stop()

@@ -101,5 +101,6 @@ class Campaign:
 @pytest.fixture(scope="module", name="three")
 def _three(tmp_path_factory):
     """Three nodes."""
-    with Cluster(tmp_path_factory.mktemp("three") / "dev", "--loops", "2", nodes=3) as made:
+    with Cluster(tmp_path_factory.mktemp("three") / "dev", "--worker-threads", "2",
+                 nodes=3) as made:
         yield made

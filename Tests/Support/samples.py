@@ -43,7 +43,7 @@ def described(directory, told):
                 str(BINARY), "serve", "--name", name, "--zone", "z" + name[1:],
                 "--data", str(directory / name), "--base-port", str(port), "--join", peers,
                 "--cluster-key", str(directory / "keys" / "cluster.key"),
-                "--functions", "wasm", "--loops", "2"]})
+                "--functions", "wasm", "--worker-threads", "2"]})
     keys = {key: told[key] for key in ("tenant", "api_key", "admin_key")}
     (directory / "cluster.json").write_text(json.dumps({**keys, "nodes": nodes}))
     return base

@@ -26,7 +26,8 @@ SIGNED_FIELDS = [b"From", b"To", b"Subject", b"List-Unsubscribe", b"List-Unsubsc
 def sending_cluster(folder: Path, nodes: int = 1) -> Cluster:
     """A cluster, not yet started, whose headers pass `quell lint` in mail from example.com."""
     lease = ["--staleness-bound", "5s"] if nodes > 1 else []  # `Mailing` waits for it to expire.
-    return Cluster(folder, "--loops", "2", "--public-url", "https://unsubscribe.example.com",
+    return Cluster(folder, "--worker-threads", "2",
+                   "--public-url", "https://unsubscribe.example.com",
                    "--mail-domain", MAIL_DOMAIN, *lease, nodes=nodes)
 
 

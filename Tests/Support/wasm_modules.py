@@ -72,6 +72,6 @@ def running_modules(folder):
     for name in ("unsubscribe", "preferences", "check"):
         assert (BUILT / f"{name}.wasm").exists(), "no modules; run Scripts/wasm.sh"
         shutil.copy(BUILT / f"{name}.wasm", folder)
-    flags = ("--loops", "2", "--functions", "wasm", "--functions-dir", str(folder))
+    flags = ("--worker-threads", "2", "--functions", "wasm", "--functions-dir", str(folder))
     with Cluster(folder / "dev", *flags) as cluster:
         yield Deployed(cluster, folder)

@@ -114,7 +114,7 @@ def test_snapshots_and_a_survivor(fresh, tmp_path):
     for node in nodes[:2]:
         off_for_an_hour(node)
     for node in nodes:
-        node.run(env={"QUELL_AFTER_DARK": "hold"}, wait=False)
+        node.run(env={"QUELL_MAX_OFFLINE_ACTION": "hold"}, wait=False)
     for node in nodes[:2]:
         eventually(lambda node=node: "hold" in why_unready(node), "held")
         assert decisions(node, [address()]) == {"unknown"}

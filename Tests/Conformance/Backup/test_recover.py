@@ -9,7 +9,7 @@ from api import Api, one_click
 from cluster import address, eventually, outlast, quell
 from dark import admin, alive, decisions, why_unready
 
-SHORT = {"QUELL_STALENESS_BOUND": "5s", "QUELL_DARK_AFTER": "5s"}
+SHORT = {"QUELL_STALENESS_BOUND": "5s", "QUELL_MAX_OFFLINE": "5s"}
 """Off for five seconds is long."""
 
 

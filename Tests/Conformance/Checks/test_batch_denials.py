@@ -8,7 +8,7 @@ from cluster import quell, split
 
 def test_batches_equal_single_checks(fresh):
     """With one record, several, a domain rule, and changes since the last checkpoint."""
-    cluster = fresh("--loops", "1")
+    cluster = fresh("--worker-threads", "1")
     api, tenant = Api(cluster.node), cluster.description["tenant"]
     for words in (("tenant", "domain-rules", tenant, "on"),
                   ("suppress", "--domain", "d0.example", "--stream", "*")):

@@ -19,7 +19,7 @@ SCANNED = "quell_cache_scanned_total"
 def pair(tmp_path_factory):
     """A full node and its cache node."""
     directory = tmp_path_factory.mktemp("scans") / "dev"
-    with Cluster(directory, "--loops", "1", caches=1) as cluster:
+    with Cluster(directory, "--worker-threads", "1", caches=1) as cluster:
         yield cluster.node, cluster.caches[0]
 
 

@@ -25,7 +25,7 @@ SET = "marketing:news"
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters and two cache nodes of this file's own."""
-    flags = ("--loops", "2", "--staleness-bound", f"{BOUND}s")
+    flags = ("--worker-threads", "2", "--staleness-bound", f"{BOUND}s")
     directory = tmp_path_factory.mktemp("caches") / "dev"
     with Cluster(directory, *flags, nodes=3, caches=2) as cluster:
         yield cluster
@@ -110,7 +110,7 @@ def test_shape(three):
 def test_it_finds_the_holder_of_its_zone(three):
     """Also one that stands last in `--join`, as where all nodes have one configuration."""
     peers = [node.entry["peer"] for node in three.nodes]
-    node = joiner(three, "near", "z3", *peers, flags=(("--holds", "cache"),))
+    node = joiner(three, "near", "z3", *peers, flags=(("--storage-mode", "cache"),))
     eventually(lambda: "n3" in {peer["name"] for peer in node.status()["peers"]}, "n3")
     eventually(lambda: Api(node).decision(address()) == "allow", "an answer")
     assert node.stop() == 0
@@ -229,7 +229,7 @@ def test_nodes_come_and_go_under_load(three):
     first = three.nodes[0].entry["peer"]
     # One click waits in one of two loops, and the other one ends before it is answered.
     for n, count in enumerate((1, 1, 8, 8)):
-        node = joiner(three, f"c2{n}", "z1", first, flags=(("--holds", "cache"),))
+        node = joiner(three, f"c2{n}", "z1", first, flags=(("--storage-mode", "cache"),))
         results, threads = [], []
 
         def click(token, node=node, results=results):
@@ -295,7 +295,8 @@ def test_settings_and_functions_reach_it(three, tmp_path):
         eventually(lambda: greets(node, "Hello, Ada!\n"), "the function")
         assert decided(Api(node), address()) == "allow"
     deploy(three, deny)
-    late = joiner(three, "c9", "z1", three.nodes[0].entry["peer"], flags=(("--holds", "cache"),))
+    late = joiner(three, "c9", "z1", three.nodes[0].entry["peer"],
+                  flags=(("--storage-mode", "cache"),))
     try:
         # Never an allow without the `check` that is active.
         assert decided(Api(late), address()) == "deny"
@@ -361,7 +362,7 @@ def test_machines_made_from_one_image(three):
     try:
         for name in ("i1", "i2"):
             shutil.copytree(image.data, three.dir / name)
-            copies.append(joiner(three, name, "z1", first, flags=(("--holds", "cache"),)))
+            copies.append(joiner(three, name, "z1", first, flags=(("--storage-mode", "cache"),)))
         for node in copies:
             eventually(lambda: node.status()["peers"], f"an upstream node of {node.name}")
         assert [decided(Api(node), address()) for node in copies] == ["allow"] * 2
@@ -372,7 +373,7 @@ def test_machines_made_from_one_image(three):
         image.run()
     voter = three.nodes[2]
     voter.stop()
-    flags = (("--holds", "cache"), ("--data", voter.data))
+    flags = (("--storage-mode", "cache"), ("--data", voter.data))
     done = quell(*joiner(three, "i3", "z1", first, flags=flags, run=False).command[1:])
     voter.run()
     assert done.returncode == 78 and "a directory of its own" in done.stderr, done
@@ -421,7 +422,7 @@ def test_without_a_majority_a_balancer_sends_clicks_elsewhere(three):
 def test_holders_that_answer_a_hello_late(three):
     """It has gone on to others meanwhile; it ends with two links, and keeps them."""
     peers = [node.entry["peer"] for node in three.nodes]
-    node = joiner(three, "patient", "z1", *peers, flags=(("--holds", "cache"),), run=False)
+    node = joiner(three, "patient", "z1", *peers, flags=(("--storage-mode", "cache"),), run=False)
     with paused(*three.nodes):
         node.run(wait=False)
         outlast(1.7)
@@ -442,7 +443,7 @@ def test_another_cluster_key_is_named(three, tmp_path, holds):
     """By the node that gets no link, where its operator looks; so is a misspelled variable."""
     (tmp_path / "other.key").write_text("ab" * 32)
     node = joiner(three, f"lost-{holds}", "z1", three.node.entry["peer"], run=False,
-                  flags=(("--holds", holds), ("--cluster-key", tmp_path / "other.key")))
+                  flags=(("--storage-mode", holds), ("--cluster-key", tmp_path / "other.key")))
     node.run(env={"QUELL_STALENES_BOUND": "5s"}, wait=False)
     eventually(lambda: "another cluster key" in node.log.read_text(), "the cause in the log")
     eventually(lambda: "--join" in call(node.admin, "GET", "/readyz").text, "and in /readyz")
@@ -474,7 +475,7 @@ def wired(three):
     wires = [Wire(node) for node in three.nodes[:2]]
     node = joiner(
         three, f"w{time.monotonic_ns()}", "z1", *[wire.address for wire in wires],
-        flags=(("--holds", "cache"),))
+        flags=(("--storage-mode", "cache"),))
     yield node, wires
     node.stop()
     for wire in wires:
@@ -530,7 +531,8 @@ def test_more_settings_than_a_link_takes_at_once(three):
         assert set(pool.map(add, range(160))) == {200}
     done = quell("topic", "add", "last", "--stream", "marketing", "--cluster", three.file)
     assert done.returncode == 0, done
-    node = joiner(three, "c8", "z1", three.nodes[0].entry["peer"], flags=(("--holds", "cache"),))
+    node = joiner(three, "c8", "z1", three.nodes[0].entry["peer"],
+                  flags=(("--storage-mode", "cache"),))
     assert decided(Api(node), address(), topic="last") == "allow"
     assert node.stop() == 0
     # Those that were linked before have heard of each.
@@ -544,8 +546,8 @@ def test_bad_starts(tmp_path):
     key = tmp_path / "keys"
     assert quell("init", "keys", cwd=str(tmp_path)).returncode == 0
     for flags, said in (
-            (("--holds", "cache"), "--join"),
-            (("--holds", "cache", "--join", "127.0.0.1:1", "--bootstrap"),
+            (("--storage-mode", "cache"), "--join"),
+            (("--storage-mode", "cache", "--join", "127.0.0.1:1", "--bootstrap"),
              "cannot create a cluster"),
             (("--cache-memory", "1MiB"), "16MiB to 64GiB")):
         done = quell(
@@ -555,7 +557,7 @@ def test_bad_starts(tmp_path):
 
 def test_the_upstream_node_denies_what_it_has_acknowledged(tmp_path):
     """A check without a topic reads the record, which the worker thread must have by then."""
-    with Cluster(tmp_path / "dev", "--loops", "1", caches=1) as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1", caches=1) as cluster:
         edge, voter = Api(cluster.caches[0]), Api(cluster.node)
         known(edge, [address()])
         for _ in range(400):

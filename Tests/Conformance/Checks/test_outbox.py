@@ -22,7 +22,7 @@ ENTRIES = "quell_cache_outbox_entries"
 @pytest.fixture(scope="module")
 def home(tmp_path_factory):
     """One voter."""
-    with Cluster(tmp_path_factory.mktemp("outbox") / "dev", "--loops", "2") as cluster:
+    with Cluster(tmp_path_factory.mktemp("outbox") / "dev", "--worker-threads", "2") as cluster:
         yield cluster
 
 
@@ -34,7 +34,7 @@ def site(home):
     def start(env=None, cluster=home):
         wire = Wire(cluster.node)
         node = joiner(cluster, f"c{time.monotonic_ns()}", "z1", wire.address,
-                      flags=(("--holds", "cache"),), run=False)
+                      flags=(("--storage-mode", "cache"),), run=False)
         started.append((node, wire))
         node.run(env=env)
         return node, wire

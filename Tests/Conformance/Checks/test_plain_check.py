@@ -12,7 +12,7 @@ from cluster import address, call, quell
 @pytest.fixture(name="lone")
 def one_loop(fresh):
     """A node whose one loop has seen every earlier request of the test."""
-    return fresh("--loops", "1")
+    return fresh("--worker-threads", "1")
 
 
 def asked(api, query):

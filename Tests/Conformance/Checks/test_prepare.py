@@ -24,7 +24,7 @@ REASONS = {"unsubscribe": 11, "complaint": 12, "hard_bounce": 13, "soft_bounce":
 @pytest.fixture(scope="module", name="pair")
 def _pair(tmp_path_factory):
     """A voter and a cache node, with a mail domain and a rule against blocked.example."""
-    with Cluster(tmp_path_factory.mktemp("prepare") / "dev", "--loops", "1",
+    with Cluster(tmp_path_factory.mktemp("prepare") / "dev", "--worker-threads", "1",
                  "--mail-domain", "m.example.com", caches=1) as made:
         run(made, "tenant", "domain-rules", "demo", "on")
         run(made, "suppress", "--domain", "blocked.example", "--stream", "*", "--reason", "legal")

@@ -19,7 +19,7 @@ from configured import CHECK, Configured
 @pytest.fixture(scope="module")
 def one(tmp_path_factory):
     """One node with one loop, and a second tenant with a stream and a key for everything."""
-    with Cluster(tmp_path_factory.mktemp("shares") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("shares") / "dev", "--worker-threads", "1") as cluster:
         told = ("--cluster", str(cluster.file), "--tenant", "other", "--json")
         for words in (("tenant", "add", "other", *told[:2], "--json"),
                       ("stream", "add", "marketing", *told),

@@ -45,7 +45,7 @@ def test_an_uncached_denial_reads_at_most_four_pages(fresh: Callable[..., Cluste
 
 
 def test_a_batch_that_reads_the_disk_lets_a_later_one_pass(fresh, tmp_path):
-    node, log = fresh("--loops", "1").node, tmp_path / "access.log"
+    node, log = fresh("--worker-threads", "1").node, tmp_path / "access.log"
     node.stop()
     node.run(env={"QUELL_VERIFY_RATE": "0", "QUELL_ACCESS_LOG": str(log)})
     api, people = Api(node), [f"reader{number}@example.org" for number in range(60_000)]

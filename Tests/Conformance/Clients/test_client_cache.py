@@ -52,7 +52,7 @@ __attribute__((export_name("quell_handle"))) int handle(int kind, int length) {
 @pytest.fixture(scope="module")
 def one(tmp_path_factory):
     """A node whose one loop answers HTTP and RESP alike."""
-    with Cluster(tmp_path_factory.mktemp("cache") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("cache") / "dev", "--worker-threads", "1") as made:
         yield made
 
 
@@ -176,7 +176,7 @@ def test_a_revoked_key(start, one):
 
 def test_a_deployed_check(start, fresh, tmp_path):
     """It ends what was kept, and its own allows are not kept."""
-    cluster, folder = fresh("--loops", "1"), tmp_path / "check"
+    cluster, folder = fresh("--worker-threads", "1"), tmp_path / "check"
     worker = start(cluster.node)
     shutil.copytree(ROOT / "Functions" / "check" / "fixtures", folder / "fixtures")
     manifest = (ROOT / "Functions" / "check" / "function.yaml").read_text()
@@ -231,7 +231,7 @@ def test_a_network_that_drops_packets(start, one):
 @pytest.mark.alone
 def test_a_node_that_stands_still_and_a_lease_that_ends(launch, fresh):
     """The next node takes over; once it has lost the others, it allows nobody."""
-    first, second, third = fresh("--loops", "1", "--staleness-bound", "5s", nodes=3).nodes
+    first, second, third = fresh("--worker-threads", "1", "--staleness-bound", "5s", nodes=3).nodes
     workers = [launch(language, first, others=[second.resp])
                for language in ("python", "swift") if not lack(language)]
     try:

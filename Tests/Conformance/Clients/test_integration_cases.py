@@ -180,7 +180,8 @@ def by_milter(cluster: Cluster, mails: Mails) -> Sent:
 
 @pytest.fixture(scope="module")
 def own(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with Cluster(tmp_path_factory.mktemp("cases") / "dev", "--loops", "1", "--milter-listen",
+    with Cluster(tmp_path_factory.mktemp("cases") / "dev", "--worker-threads", "1",
+                 "--milter-listen",
                  "127.0.0.1", "--milter-rules", ",".join(RULES), "--public-url",
                  "https://unsubscribe.example.com") as made:
         Api(made.node).suppress("lea@example.org")

@@ -17,7 +17,8 @@ from node_states import check, is_live, owes_nothing
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("commands") / "dev", "--loops", "1", nodes=3) as made:
+    with Cluster(tmp_path_factory.mktemp("commands") / "dev", "--worker-threads", "1",
+                 nodes=3) as made:
         yield made
 
 

@@ -14,7 +14,7 @@ from relay import Resetting
 from scripts import deploy, needs_engine, project
 from site_line import SiteLine
 
-FLAGS = ("--loops", "1", "--busy-wait-us", "0")
+FLAGS = ("--worker-threads", "1", "--busy-wait-us", "0")
 CACHE = (("--storage-mode", "cache"),)
 START_SECONDS = 15
 RETURN_SECONDS = 10

@@ -28,7 +28,7 @@ def one(tmp_path_factory):
     """A node that a wrong answer may harm, in `.quell/dev`."""
     folder = tmp_path_factory.mktemp("asked") / ".quell"
     folder.mkdir()
-    with Cluster(folder / "dev", "--loops", "1") as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "1") as cluster:
         yield cluster
 
 

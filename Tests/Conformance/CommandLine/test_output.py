@@ -119,7 +119,7 @@ test_in_a_pipe.__test__ = not RELEASED.exists() or released_format() >= 4
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
     """Runs a command on a node of this file's own."""
-    with Cluster(tmp_path_factory.mktemp("output") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("output") / "dev", "--worker-threads", "1") as cluster:
         yield lambda command: quell(*command.split(), "--cluster", cluster.file)
 
 
@@ -300,7 +300,7 @@ def test_stats_explains_its_period_and_columns(fresh):
 
 
 def test_dev_greets_with_its_cache_nodes(tmp_path):
-    cluster = Cluster(tmp_path / "dev", "--loops", "1", caches=2)
+    cluster = Cluster(tmp_path / "dev", "--worker-threads", "1", caches=2)
     try:
         code, shown = at_terminal("dev", "--detach", "--dir", cluster.dir, *cluster.flags)
     finally:

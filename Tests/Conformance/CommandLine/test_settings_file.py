@@ -21,7 +21,7 @@ GUIDE = re.findall(r"```yaml\n(.*?)```", (ROOT / "Docs/operating/settings.md").r
 @pytest.fixture(scope="module")
 def one(tmp_path_factory):
     """A node of this file's own; each test has its own tenant."""
-    with Cluster(tmp_path_factory.mktemp("settings") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("settings") / "dev", "--worker-threads", "1") as made:
         yield made
 
 
@@ -94,7 +94,8 @@ def test_the_guides_file_founds_a_new_cluster(tmp_path):
     assert quell("init", cwd=tmp_path).returncode == 0
     env = {"QUELL_ADMIN_URL": f"127.0.0.1:{base + 1}",
            "QUELL_ADMIN_KEY": f"@{tmp_path}/keys/admin.key"}
-    command = [BINARY, "serve", "--config", "quell.yaml", "--base-port", str(base), "--loops", "1"]
+    command = [BINARY, "serve", "--config", "quell.yaml", "--base-port", str(base),
+               "--worker-threads", "1"]
     with background(command, cwd=tmp_path, stderr=subprocess.DEVNULL):
         eventually(lambda: quell("tenant", "list", env=env).returncode == 0, "it answers")
         done = quell("settings", "apply", "-", env=env, stdin=GUIDE)

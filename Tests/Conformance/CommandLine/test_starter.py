@@ -15,7 +15,7 @@ from fn import admin
 
 @pytest.fixture(scope="module", name="one")
 def _one(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with Cluster(tmp_path_factory.mktemp("starter") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("starter") / "dev", "--worker-threads", "1") as cluster:
         yield cluster
 
 

@@ -38,7 +38,7 @@ def test_an_unsubscribe_from_every_stream_is_not_called_all_mail(fresh):
 
 def test_an_ignored_key_variable_is_named(tmp_path):
     (tmp_path / ".quell").mkdir()
-    with Cluster(tmp_path / ".quell" / "dev", "--loops", "1"):
+    with Cluster(tmp_path / ".quell" / "dev", "--worker-threads", "1"):
         for command, variable in [(f"check ada@example.com {NEWS}", "QUELL_API_KEY"),
                                   ("tenant list", "QUELL_ADMIN_KEY")]:
             done = quell(*command.split(), cwd=tmp_path, env={variable: "other"})

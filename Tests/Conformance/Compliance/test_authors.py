@@ -11,7 +11,8 @@ from cluster import Cluster, address, call, eventually, quell
 @pytest.fixture(scope="module")
 def four(tmp_path_factory):
     """Three voters and a non-voting replica."""
-    with Cluster(tmp_path_factory.mktemp("authors") / "dev", "--loops", "1", nodes=4) as made:
+    with Cluster(tmp_path_factory.mktemp("authors") / "dev", "--worker-threads", "1",
+                 nodes=4) as made:
         yield made
 
 
@@ -104,7 +105,7 @@ def test_tenants_evictions_and_a_retired_admin(four):
 
 
 def test_the_audit_log_has_an_action_once_it_is_acknowledged(tmp_path):
-    with Cluster(tmp_path / "dev", "--loops", "1") as one:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1") as one:
         headers = {"Authorization": f"Bearer {one.admin_key}", "Content-Type": "application/json"}
         for name in (f"shop{number}" for number in range(20)):
             added = call(one.node.admin, "POST", "/v1/tenants", json.dumps({"name": name}), headers)

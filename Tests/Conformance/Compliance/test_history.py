@@ -12,7 +12,8 @@ from personal_data import history
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters."""
-    with Cluster(tmp_path_factory.mktemp("history") / "dev", "--loops", "1", nodes=3) as made:
+    with Cluster(tmp_path_factory.mktemp("history") / "dev", "--worker-threads", "1",
+                 nodes=3) as made:
         yield made
 
 

@@ -17,7 +17,7 @@ from statements import openssl_agrees, public_key, said, verify
 def three(tmp_path_factory):
     """Three voters and a cache node."""
     folder = tmp_path_factory.mktemp("receipts") / "dev"
-    with Cluster(folder, "--loops", "1", nodes=3, caches=1) as made:
+    with Cluster(folder, "--worker-threads", "1", nodes=3, caches=1) as made:
         yield made
 
 

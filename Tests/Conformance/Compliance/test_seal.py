@@ -17,7 +17,7 @@ from statements import public_key, said, verify
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters. No scheduled repair restores what a test has deleted."""
-    with Cluster(tmp_path_factory.mktemp("seal") / "dev", "--loops", "1",
+    with Cluster(tmp_path_factory.mktemp("seal") / "dev", "--worker-threads", "1",
                  "--repair-interval", "0", nodes=3) as made:
         yield made
 

@@ -14,7 +14,7 @@ from feeds import KINDS, changes, news
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three nodes that tests of this module may end."""
-    with Cluster(tmp_path_factory.mktemp("feed") / "dev", "--loops", "2", nodes=3) as made:
+    with Cluster(tmp_path_factory.mktemp("feed") / "dev", "--worker-threads", "2", nodes=3) as made:
         yield made
 
 

@@ -71,7 +71,7 @@ def named(entries: list[dict]) -> list[Record]:
 @pytest.fixture(scope="module")
 def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Three nodes that tests of this module may stop."""
-    with Cluster(tmp_path_factory.mktemp("all") / "dev", "--loops", "1", nodes=3) as made:
+    with Cluster(tmp_path_factory.mktemp("all") / "dev", "--worker-threads", "1", nodes=3) as made:
         yield made
 
 

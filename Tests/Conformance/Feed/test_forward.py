@@ -192,7 +192,7 @@ def test_into_a_redis_stream(fresh, tmp_path):
     """Each change once, whatever ends the program; the place lies beside the stream."""
     # On a second worker thread, a restarted forwarder would wait for a checkpoint. After 250 ms of
     # that, the feed itself sends new opt-outs twice.
-    cluster = fresh("--loops", "1")
+    cluster = fresh("--worker-threads", "1")
     api, port = Api(cluster.node), free_block()
     (tmp_path / "secret").write_text("secret")
     flags = ("--to", f"redis://127.0.0.1:{port}/quell", "--secret", f"@{tmp_path}/secret",

@@ -121,7 +121,7 @@ def tables(directory):
 
 def test_nothing_is_left_with_readers_running(fresh, forwarders):
     """No API response and no forwarder file has the address, ID or evidence; then no table has."""
-    three = fresh("--loops", "1", nodes=3).finalize()
+    three = fresh("--worker-threads", "1", nodes=3).finalize()
     api, reader, other = Api(three.node), address(), address()
     streams = [follow(forwarders.stack, node) for node in three.nodes]
     cursor = json.loads(api.send("GET", "/v1/changes?after=$").text)["cursor"]
@@ -170,7 +170,7 @@ def test_nothing_is_left_with_readers_running(fresh, forwarders):
 
 def test_an_erased_id_does_not_return(fresh, forwarders):
     """It is gone once the erasure is acknowledged. After a sign-up, only a new ID is forwarded."""
-    one, reader = fresh("--loops", "1"), address()
+    one, reader = fresh("--worker-threads", "1"), address()
     api = Api(one.node)
     with contextlib.ExitStack() as stack:
         follow(stack, one.node)

@@ -13,7 +13,7 @@ from fn import admin, deploy, edit, fn, function, get, greet, greets, has_noted,
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters of this file's own, each with two loops."""
-    flags = ("--loops", "2", "--staleness-bound", "5s")
+    flags = ("--worker-threads", "2", "--staleness-bound", "5s")
     with Cluster(tmp_path_factory.mktemp("fn") / "dev", *flags, nodes=3) as cluster:
         yield cluster
 

@@ -33,7 +33,8 @@ def _rules(tmp_path_factory):
 def _pair(tmp_path_factory, rules):
     """A voter and a cache node that run the page's rules."""
     directory = tmp_path_factory.mktemp("sees") / "dev"
-    with Cluster(directory, "--loops", "1", "--mail-domain", "m.example.com", caches=1) as made:
+    with Cluster(directory, "--worker-threads", "1", "--mail-domain", "m.example.com",
+                 caches=1) as made:
         made.digest = deploy(made, rules)["digest"]
         runs(made.caches[0], "check", made.digest)
         eventually(lambda: Api(made.caches[0]).decision(address()) == "allow", "the cache answers")

@@ -45,7 +45,7 @@ def told(folder):
     """The node and the function's folder."""
     source = greet(folder)
     edit(source, "Sources/Greet.swift", 'body.append("!\\n")', BODY)
-    with Cluster(folder / "dev", "--loops", "1") as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "1") as cluster:
         runs(cluster.node, "greet", deploy(cluster, source)["digest"])
         yield cluster, source
 

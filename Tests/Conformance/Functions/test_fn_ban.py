@@ -15,7 +15,8 @@ from fn import admin, deploy, deploy_shipped, fn, function, get, greet, greets, 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters of this file's own."""
-    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--loops", "1", nodes=3) as cluster:
+    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--worker-threads", "1",
+                 nodes=3) as cluster:
         yield cluster
 
 
@@ -112,7 +113,7 @@ def test_a_banned_check_leaves_the_built_in(three, tmp_path):
 
 def test_what_the_configuration_put_there(tmp_path):
     """A module of the node's own folder is banned like a deployed one; the built-in serves."""
-    with Cluster(tmp_path / "dev", "--functions", "wasm", "--loops", "1") as cluster:
+    with Cluster(tmp_path / "dev", "--functions", "wasm", "--worker-threads", "1") as cluster:
         module = function(cluster.node, "unsubscribe")
         assert module["source"] == "deployed" and module["generation"] == 0
         text = fn(cluster, "ban", module["digest"][:12])
@@ -125,7 +126,7 @@ def test_what_the_configuration_put_there(tmp_path):
 
 def test_nothing_is_left(tmp_path):
     """Where no version stood before, the answer says that nothing serves, and what would."""
-    with Cluster(tmp_path / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1") as cluster:
         first, second = versions(cluster, tmp_path, "First", "Second")
         assert told(cluster, "rollback", "greet", "--to", first)["digest"] == first
         last = fn(cluster, "ban", first)

@@ -50,7 +50,7 @@ def set_secret(cluster, name, value, tenant="demo"):
 def two(tmp_path_factory):
     """A voter and a cache node, with the tenants demo and acme."""
     folder = tmp_path_factory.mktemp("callers") / "dev"
-    with Cluster(folder, "--loops", "1", caches=1) as cluster:
+    with Cluster(folder, "--worker-threads", "1", caches=1) as cluster:
         command(cluster, "tenant", "add", "acme")
         for prefix in ("/unsubscribe", "/optout"):
             command(cluster, "fn", "prefix", "add", prefix)

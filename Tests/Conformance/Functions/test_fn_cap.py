@@ -252,7 +252,7 @@ def test_a_cap_and_a_time_in_one_function(tmp_path):
     edit(folder, "Sources/Cap.swift", ".atMost(3) : .allow",
          ".atMost(1) : .notBefore(4_000_000_000_000)")
     edit(folder, "function.yaml", "    expect: fixtures/marketing.txt\n", "")
-    with Cluster(tmp_path / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1") as cluster:
         deploy(cluster, folder)
         node, person = cluster.node, address()
         eventually(lambda: allows(node, address()), "it counts")
@@ -286,7 +286,7 @@ def test_a_name_may_be_a_number(three):
 
 def test_a_node_that_cannot_count_yet_says_nothing(tmp_path):
     """It has a file and lacks the function: a neighbour without a file waits until it has both."""
-    with Cluster(tmp_path / "dev", "--loops", "1", nodes=2) as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1", nodes=2) as cluster:
         deploy(cluster, shipped("cap", tmp_path))
         young, lacking = cluster.nodes
         eventually(lambda: allows(young, address()), "it counts")
@@ -311,7 +311,7 @@ def test_a_node_that_cannot_count_yet_says_nothing(tmp_path):
 
 def test_nothing_is_there_while_nobody_counts(tmp_path):
     """No file, thread or frame before the first such function, nor after the last."""
-    with Cluster(tmp_path / "dev", "--loops", "1", nodes=3) as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1", nodes=3) as cluster:
         node = cluster.node
 
         def are_there():

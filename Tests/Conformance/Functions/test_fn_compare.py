@@ -120,7 +120,7 @@ def edge_node(cluster, name, mode, run=True):
 
 
 def voters(folder):
-    return Cluster(folder / "dev", "--loops", "1", "--busy-wait-us", "0", nodes=3)
+    return Cluster(folder / "dev", "--worker-threads", "1", "--busy-wait-us", "0", nodes=3)
 
 
 @pytest.fixture(scope="module")

@@ -28,7 +28,7 @@ EXAMPLES = ["block-list", "branded-preferences", "quiet-hours", "role-accounts",
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     folder = tmp_path_factory.mktemp("debugging") / "dev"
-    with Cluster(folder, "--loops", "1", "--busy-wait-us", "0", caches=1) as cluster:
+    with Cluster(folder, "--worker-threads", "1", "--busy-wait-us", "0", caches=1) as cluster:
         yield cluster
 
 

@@ -44,7 +44,8 @@ EFFECTS = [("unsubscribe", "marketing", True), ("unsubscribe", "", True),
 @pytest.fixture(scope="module")
 def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """A voter and a cache node, with the transactional stream `invoices`."""
-    with Cluster(tmp_path_factory.mktemp("discarded") / "dev", "--loops", "1", caches=1) as cluster:
+    with Cluster(tmp_path_factory.mktemp("discarded") / "dev", "--worker-threads", "1",
+                 caches=1) as cluster:
         done = quell("stream", "add", "invoices", "--class", "transactional",
                      "--cluster", cluster.file)
         assert done.returncode == 0, done

@@ -15,10 +15,10 @@ BLOCK = 'm.address.domain === "%s" ? "deny" : "allow"'
 @pytest.fixture(scope="module")
 def edge(tmp_path_factory):
     """Three voters, and a cache node whose `join` leaves out the first, which gets the commands."""
-    flags = ("--loops", "1", "--staleness-bound", "5s")
+    flags = ("--worker-threads", "1", "--staleness-bound", "5s")
     with Cluster(tmp_path_factory.mktemp("edge") / "dev", *flags, nodes=3) as cluster:
         peers = [node.entry["peer"] for node in cluster.nodes[1:]]
-        yield cluster, joiner(cluster, "c1", "z2", *peers, flags=(("--holds", "cache"),))
+        yield cluster, joiner(cluster, "c1", "z2", *peers, flags=(("--storage-mode", "cache"),))
 
 
 def rule(folder, verdict):

@@ -77,7 +77,7 @@ Faulty = Callable[[str, str, str], Path]
 def four(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Three voters and a cache node, each with one worker thread."""
     folder = tmp_path_factory.mktemp("failures") / "dev"
-    with Cluster(folder, "--loops", "1", nodes=3, caches=1) as cluster:
+    with Cluster(folder, "--worker-threads", "1", nodes=3, caches=1) as cluster:
         yield cluster
 
 

@@ -23,7 +23,7 @@ def _crm(tmp_path_factory):
 
 @pytest.fixture(scope="module", name="one")
 def _one(tmp_path_factory, crm):
-    with Cluster(tmp_path_factory.mktemp("forward") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("forward") / "dev", "--worker-threads", "1") as made:
         deploy(made, crm)
         yield made
 

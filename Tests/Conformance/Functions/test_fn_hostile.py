@@ -19,7 +19,8 @@ EMPTY = b"\0asm\1\0\0\0"
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters of this file's own, and a version of greet that serves."""
-    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--loops", "1", nodes=3) as cluster:
+    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--worker-threads", "1",
+                 nodes=3) as cluster:
         deploy(cluster, greet(tmp_path_factory.mktemp("greet")))
         yield cluster
 

@@ -17,7 +17,7 @@ WASM = Path("/usr/lib/rustlib/wasm32-unknown-unknown")
 @pytest.fixture(scope="module")
 def one(tmp_path_factory):
     """One node."""
-    with Cluster(tmp_path_factory.mktemp("languages") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("languages") / "dev", "--worker-threads", "1") as cluster:
         yield cluster
 
 

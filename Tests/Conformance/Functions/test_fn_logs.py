@@ -30,7 +30,7 @@ def through(cluster, *nodes):
 def upgraded(tmp_path_factory):
     """A voter and a cache node with the function, and two results from before the finalize."""
     folder = tmp_path_factory.mktemp("logs")
-    cluster = Cluster(folder / "dev", "--loops", "1", caches=1)
+    cluster = Cluster(folder / "dev", "--worker-threads", "1", caches=1)
     try:
         cluster.start(release=4)
         for node in (cluster.node, cluster.caches[0]):

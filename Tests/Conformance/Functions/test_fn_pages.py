@@ -21,7 +21,7 @@ URL = "data:image/png;base64," + base64.b64encode(IMAGE).decode()
 @pytest.fixture(scope="module")
 def one(tmp_path_factory):
     """One node, whose tenant has a name and titles."""
-    with Cluster(tmp_path_factory.mktemp("pages") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("pages") / "dev", "--worker-threads", "1") as cluster:
         for words in (["pages", "--name", "Example Books"],
                       ["topic", "set", "offers", "--stream", "marketing", "--title", TITLE],
                       ["topic", "set", "news", "--stream", "marketing", "--title", "New releases",

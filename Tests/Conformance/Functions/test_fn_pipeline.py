@@ -72,7 +72,7 @@ def pump(source, sink):
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     """One node."""
-    with Cluster(tmp_path_factory.mktemp("pipeline") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("pipeline") / "dev", "--worker-threads", "1") as made:
         yield made
 
 

@@ -18,7 +18,8 @@ SAYS = """for part in [request.base, request.path, request.query] {
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters."""
-    with Cluster(tmp_path_factory.mktemp("routes") / "dev", "--loops", "1", nodes=3) as cluster:
+    with Cluster(tmp_path_factory.mktemp("routes") / "dev", "--worker-threads", "1",
+                 nodes=3) as cluster:
         yield cluster
 
 

@@ -68,7 +68,8 @@ FAULTY = """export default {
 @pytest.fixture(scope="module")
 def four(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Three voters and a cache node, each with one worker thread and a milter."""
-    flags = ("--loops", "1", "--milter-listen", "127.0.0.1", "--public-url", "https://u.example")
+    flags = ("--worker-threads", "1", "--milter-listen", "127.0.0.1",
+             "--public-url", "https://u.example")
     with Cluster(tmp_path_factory.mktemp("rules") / "dev", *flags, nodes=3, caches=1) as cluster:
         yield cluster
 

@@ -31,7 +31,7 @@ def test_shipped_functions(fresh):
 
 def test_status_after_a_node_was_replaced(fresh):
     """Its former ID is not listed, and a node without counts is not left out."""
-    three = fresh("--loops", "1", nodes=3)
+    three = fresh("--worker-threads", "1", nodes=3)
     active = json.loads(fn(three, "deploy", "--shipped", "cap", "--json"))["digest"][:12]
     canary = json.loads(fn(
         three, "deploy", "--shipped", "cap", "--message", "Next", "--canary", "10", "--json"))

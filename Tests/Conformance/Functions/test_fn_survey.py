@@ -30,7 +30,8 @@ def _survey(tmp_path_factory):
 @pytest.fixture(scope="module", name="three")
 def _three(tmp_path_factory, survey):
     directory = tmp_path_factory.mktemp("forms") / "dev"
-    with Cluster(directory, "--loops", "1", "--staleness-bound", "5s", nodes=3, caches=1) as made:
+    with Cluster(directory, "--worker-threads", "1", "--staleness-bound", "5s", nodes=3,
+                 caches=1) as made:
         runs(made.caches[0], "unsubscribe", deploy(made, survey)["digest"])
         yield made
 

@@ -27,7 +27,8 @@ NOTES = "tables: [{name: notes, file: notes.csv, keys: text, value: note}]"
 def site(tmp_path_factory):
     """Three voters and a cache node."""
     folder = tmp_path_factory.mktemp("tables") / "dev"
-    with Cluster(folder, "--loops", "1", "--repair-interval", "0", nodes=3, caches=1) as cluster:
+    with Cluster(folder, "--worker-threads", "1", "--repair-interval", "0", nodes=3,
+                 caches=1) as cluster:
         yield cluster
 
 

@@ -18,7 +18,7 @@ from fn import LATER, activation, admin, deploy, edit, fn, get, greet, shipped, 
 @pytest.fixture(scope="module")
 def one(tmp_path_factory):
     """One node with one loop, on which a second tenant has a key."""
-    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--worker-threads", "1") as cluster:
         told = ("--cluster", str(cluster.file), "--json")
         for words in (("tenant", "add", "other"),
                       ("key", "add", "main", "--tenant", "other", "--scopes", "check,suppress")):
@@ -64,7 +64,7 @@ def test_a_warm_function_remembers_one_tenant_at_a_time(one, tmp_path):
 @pytest.mark.parametrize("isolation, later", [("reset", "allow"), ("warm", "deny")])
 def test_what_a_check_keeps_is_the_same_at_every_door(fresh, tmp_path, isolation, later):
     """It allows the first person that its memory knows of: alone, in a batch and over RESP."""
-    cluster = fresh("--loops", "1")
+    cluster = fresh("--worker-threads", "1")
     folder = shipped("check", tmp_path)
     edit(folder, "function.yaml", "isolation: reset", f"isolation: {isolation}")
     edit(folder, "Sources/Check.swift", "public import FunctionKit",

@@ -41,7 +41,7 @@ def told(tmp_path_factory):
             + "|-|-|Ärger & Söhne, 100% = gut|GREETING|-|")
     (source / "fixtures/hello.http").write_text(
         "GET /f/greet/Ada\nUser-Agent: Curl\nCookie: none\n")
-    with Cluster(folder / "dev", "--loops", "1") as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "1") as cluster:
         runs(cluster.node, "greet", deploy(cluster, source)["digest"])
         yield cluster, source
 

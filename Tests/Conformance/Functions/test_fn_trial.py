@@ -30,7 +30,8 @@ from fn import (
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters of this file's own."""
-    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--loops", "1", nodes=3) as cluster:
+    with Cluster(tmp_path_factory.mktemp("fn") / "dev", "--worker-threads", "1",
+                 nodes=3) as cluster:
         yield cluster
 
 

@@ -31,7 +31,7 @@ def post(site, route, key=None, **body):
 @pytest.fixture(scope="module")
 def upgraded(tmp_path_factory):
     """A voter and a cache node of another region, and the refusals from before the finalize."""
-    site = Cluster(tmp_path_factory.mktemp("watch") / "dev", "--loops", "1")
+    site = Cluster(tmp_path_factory.mktemp("watch") / "dev", "--worker-threads", "1")
     try:
         site.start(release=7)
         site.node.stop()

@@ -34,7 +34,7 @@ ANSWERS = 10_000 if os.environ.get("QUELL_LIVE") == "full" else 48
 def one(tmp_path_factory):
     """One node, with the listeners for Postfix."""
     folder = tmp_path_factory.mktemp("examples") / "dev"
-    with Cluster(folder, "--loops", "1", "--mail-domain", "m.example.com") as cluster:
+    with Cluster(folder, "--worker-threads", "1", "--mail-domain", "m.example.com") as cluster:
         yield cluster
 
 

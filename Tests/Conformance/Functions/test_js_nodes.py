@@ -44,7 +44,7 @@ FAILING = """
 def four(tmp_path_factory):
     """Three voters and a cache node."""
     folder = tmp_path_factory.mktemp("scripts") / "dev"
-    with Cluster(folder, "--loops", "1", nodes=3, caches=1) as cluster:
+    with Cluster(folder, "--worker-threads", "1", nodes=3, caches=1) as cluster:
         yield cluster
 
 

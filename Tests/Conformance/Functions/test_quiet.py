@@ -39,7 +39,7 @@ def quiet(tmp_path_factory):
     edit(made, "Sources/Entry.swift",
          "Door.decide(kind, length) { item, now in Check.decide(item, nowMillis: now) }", RULE)
     edit(made, "function.yaml", "artifact_bytes: 8192", "artifact_bytes: 16384")
-    with Cluster(folder / "dev", "--loops", "1") as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "1") as cluster:
         done = quell("stream", "add", "bills", "--class", "transactional", "--cluster",
                      cluster.file)
         assert done.returncode == 0, done.stderr

@@ -26,7 +26,7 @@ ROWS = [
 @pytest.fixture(scope="module", name="leaving")
 def _leaving(tmp_path_factory):
     """Cy has resubscribed, Di has never left, and two others are not in the list."""
-    with Cluster(tmp_path_factory.mktemp("leaving") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("leaving") / "dev", "--worker-threads", "1") as made:
         api = Api(made.node)
         run(made, "tenant", "domain-rules", "demo", "on")
         run(made, "suppress", "--domain", "blocked.example", "--stream", "*", "--reason", "legal")

@@ -11,7 +11,7 @@ from subscriber import run
 
 @pytest.fixture(scope="module", name="one")
 def _one(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("streams") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("streams") / "dev", "--worker-threads", "1") as made:
         run(made, "stream", "add", "partners", "--class", "marketing")
         yield made
 

@@ -17,7 +17,8 @@ NEWS = STREAM + "&topic=news"
 @pytest.fixture(scope="module", name="own")
 def _own(tmp_path_factory):
     """Other tests of the shared cluster expect no undo's fence."""
-    with Cluster(tmp_path_factory.mktemp("writes") / "dev", "--loops", "1", caches=1) as made:
+    with Cluster(tmp_path_factory.mktemp("writes") / "dev", "--worker-threads", "1",
+                 caches=1) as made:
         yield made
 
 

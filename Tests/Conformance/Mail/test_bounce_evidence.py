@@ -17,7 +17,7 @@ SENDMAIL = "550 5.1.2 Host unknown (Name server: {}.: host not found)"
 @pytest.fixture(scope="module", name="api")
 def _api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Api]:
     folder = tmp_path_factory.mktemp("evidence") / "dev"
-    with Cluster(folder, "--loops", "1", "--mail-domain", "m.example.com") as made:
+    with Cluster(folder, "--worker-threads", "1", "--mail-domain", "m.example.com") as made:
         assert quell("fn", "deploy", "--shipped", "webhook", "--cluster", made.file).returncode == 0
         yield Api(made.node)
 

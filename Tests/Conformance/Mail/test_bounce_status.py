@@ -20,7 +20,7 @@ Report = Callable[..., None]
 
 @pytest.fixture(scope="module", name="api")
 def _api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Api]:
-    with Cluster(tmp_path_factory.mktemp("status") / "dev", "--loops", "1", *MAIL) as made:
+    with Cluster(tmp_path_factory.mktemp("status") / "dev", "--worker-threads", "1", *MAIL) as made:
         run(made, "fn", "deploy", "--shipped", "webhook")
         yield Api(made.node)
 

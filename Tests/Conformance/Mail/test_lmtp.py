@@ -24,7 +24,8 @@ MAILS = 400 if os.environ.get("QUELL_LIVE") == "full" else 20
 @pytest.fixture(scope="module", name="mailed")
 def _mailed(tmp_path_factory):
     """A node that reads the mail of a domain, and believes one server on who wrote it."""
-    with Cluster(tmp_path_factory.mktemp("lmtp") / "dev", "--loops", "2", "--mail-domain", DOMAIN,
+    with Cluster(tmp_path_factory.mktemp("lmtp") / "dev", "--worker-threads", "2",
+                 "--mail-domain", DOMAIN,
                  "--authserv-id", "MX.example.com") as made:
         yield made.node
 
@@ -357,7 +358,7 @@ def swaks(node, box):
 @pytest.mark.integration
 def test_a_voter_dies_meanwhile(fresh, victim):
     """Each mail that was answered 250 is one mark without the dead voter; the others come again."""
-    made = fresh("--mail-domain", DOMAIN, "--loops", "1", nodes=3)
+    made = fresh("--mail-domain", DOMAIN, "--worker-threads", "1", nodes=3)
     people = [address() for _ in range(MAILS)]
     boxes = dict(zip(people, map(mailbox, Api(made.node).links(people)), strict=True))
     taken, put_off = [], []

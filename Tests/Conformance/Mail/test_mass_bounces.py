@@ -27,7 +27,7 @@ EVER = ("--from", "2020-01-01", "--to", "2099-01-01")
 def _three(tmp_path_factory):
     """Three voters and a cache node that take mails and webhooks."""
     folder = tmp_path_factory.mktemp("bounces")
-    with Cluster(folder / "dev", "--loops", "1", "--mail-domain", "m.example.com", nodes=3,
+    with Cluster(folder / "dev", "--worker-threads", "1", "--mail-domain", "m.example.com", nodes=3,
                  caches=1) as cluster:
         deploy_shipped(cluster, "webhook")
         yield cluster

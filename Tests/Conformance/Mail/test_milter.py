@@ -31,7 +31,7 @@ def run(cluster, *words):
 @pytest.fixture(scope="module", name="pair")
 def _pair(tmp_path_factory):
     """A voter and a cache node."""
-    with Cluster(tmp_path_factory.mktemp("milter") / "dev", "--loops", "1", *FLAGS,
+    with Cluster(tmp_path_factory.mktemp("milter") / "dev", "--worker-threads", "1", *FLAGS,
                  caches=1) as made:
         run(made, "tenant", "domain-rules", "demo", "on")
         yield made

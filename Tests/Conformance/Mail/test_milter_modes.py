@@ -21,7 +21,7 @@ NEWS, LOGIN = "news@example.com", "login@example.com"
 
 @pytest.fixture(scope="module", name="nodes")
 def _nodes(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("modes") / "dev", "--loops", "1", *FLAGS,
+    with Cluster(tmp_path_factory.mktemp("modes") / "dev", "--worker-threads", "1", *FLAGS,
                  caches=1) as made:
         yield made
 
@@ -91,7 +91,7 @@ def test_observing_spends_no_cap(fresh):
 
 def test_nothing_is_counted_before_finalization(tmp_path):
     """A node of 0.3.0 would report the rows as allows."""
-    one = Cluster(tmp_path / "dev", "--loops", "1", *FLAGS)
+    one = Cluster(tmp_path / "dev", "--worker-threads", "1", *FLAGS)
     one.start(release=4).stop()
     with one, MailServer(port_of(one.node)) as server:
         api = Api(one.node)

@@ -111,7 +111,7 @@ def running(folder, has_sasl):
     del keys["lmtp_listen"], keys["postfix_listen"]  # `quell dev` always sets them
     flags = [word for key, value in keys.items() for word in ("--" + key.replace("_", "-"), value)]
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(Cluster(folder / "dev", "--loops", "1", *flags))
+        cluster = stack.enter_context(Cluster(folder / "dev", "--worker-threads", "1", *flags))
         sink, commands, milter = stack.enter_context(Sink()), [], port_of(cluster.node)
         mail = Postfix(folder / "mail", "")
         mail.dir.mkdir()

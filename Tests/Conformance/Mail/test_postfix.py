@@ -14,7 +14,7 @@ from postfix_policy import PAGE, ask, settings
 @pytest.fixture(scope="module", name="three")
 def _three(tmp_path_factory):
     with Cluster(tmp_path_factory.mktemp("postfix") / "dev", "--mail-domain", "m.example.com",
-                 "--staleness-bound", "5s", "--loops", "1", nodes=3) as made:
+                 "--staleness-bound", "5s", "--worker-threads", "1", nodes=3) as made:
         yield made
 
 

@@ -156,7 +156,8 @@ class Relay(Postfix):
 def _start(tmp_path):
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(Cluster(
-            tmp_path / "dev", "--loops", "1", "--milter-listen", "127.0.0.1", "--milter-rules",
+            tmp_path / "dev", "--worker-threads", "1", "--milter-listen", "127.0.0.1",
+            "--milter-rules",
             RULES, "--mail-domain", "m.example.com", "--public-url", "https://u.example.com"))
         provider = stack.enter_context(Sink())
         yield lambda more="": stack.enter_context(

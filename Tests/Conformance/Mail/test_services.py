@@ -74,7 +74,8 @@ class Connected:
 def connected(tmp_path_factory):
     """One for all tests of this file."""
     folder = tmp_path_factory.mktemp("services")
-    with Cluster(folder / "dev", "--loops", "1", "--mail-domain", "m.example.com") as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "1",
+                 "--mail-domain", "m.example.com") as cluster:
         deploy_shipped(cluster, "webhook")
         made = Connected(cluster, folder)
         # Secrets are settings: they reach the serving loops with the next word of the node's.
@@ -606,7 +607,7 @@ def test_a_failure_has_a_status_that_the_provider_retries(connected, query, head
 
 def test_brevo_gets_429_without_a_majority(fresh):
     """A write that is not durable is 503 for other callers, which Brevo would discard."""
-    cluster = fresh("--loops", "1", "--write-policy", "strict", nodes=3)
+    cluster = fresh("--worker-threads", "1", "--write-policy", "strict", nodes=3)
     deploy_shipped(cluster, "webhook")
     for node in cluster.nodes[1:]:
         node.kill()

@@ -17,7 +17,7 @@ DAY = 86_400
 def _three(tmp_path_factory):
     """Three voters with the rule "3 in 60 days"."""
     folder = tmp_path_factory.mktemp("soft")
-    with Cluster(folder / "dev", "--loops", "1", "--mail-domain", "m.example.com",
+    with Cluster(folder / "dev", "--worker-threads", "1", "--mail-domain", "m.example.com",
                  nodes=3) as cluster:
         assert rule(cluster, "--count", "3", "--window", "60d").returncode == 0
         deploy_shipped(cluster, "webhook")

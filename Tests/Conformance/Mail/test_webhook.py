@@ -21,7 +21,7 @@ from fn import deploy_shipped, edit, fn, shipped_module
 def hooked(tmp_path_factory):
     """One node on which the shipped webhook is active."""
     folder = tmp_path_factory.mktemp("webhook")
-    with Cluster(folder / "dev", "--loops", "1") as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "1") as cluster:
         deploy_shipped(cluster, "webhook")
         yield cluster
 

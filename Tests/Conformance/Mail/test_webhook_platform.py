@@ -97,7 +97,7 @@ class Platform:
 
 @pytest.fixture(scope="module", name="shared")
 def _shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Platform]:
-    with Cluster(tmp_path_factory.mktemp("platform") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("platform") / "dev", "--worker-threads", "1") as cluster:
         yield Platform(cluster)
 
 

@@ -60,7 +60,7 @@ class Platform:
 
 @pytest.fixture(scope="module", name="platform")
 def _platform(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Platform]:
-    with Cluster(tmp_path_factory.mktemp("tenants") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("tenants") / "dev", "--worker-threads", "1") as cluster:
         deploy_shipped(cluster, "webhook")
         yield Platform(cluster)
 

@@ -26,7 +26,7 @@ CHECK = "/v1/check?stream=marketing&topic=news&address=ann@example.com"
 @contextlib.contextmanager
 def webhook(folder, caches=0):
     """Its `node` is the cache node, if there is one."""
-    with Cluster(folder / "dev", "--loops", "1", caches=caches) as cluster:
+    with Cluster(folder / "dev", "--worker-threads", "1", caches=caches) as cluster:
         hook = BusyWebhook(cluster, folder, *new_tenant(cluster))
         hook.node = (cluster.caches or cluster.nodes)[0]
         hook.log, hook.call_work = folder / "access.log", hook.work_for(8)

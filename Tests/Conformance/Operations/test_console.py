@@ -27,7 +27,7 @@ PAGES = ["Health", "Traffic", "Deliverability", "Recipient", "Suppression list",
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters that compare only when told."""
-    with Cluster(tmp_path_factory.mktemp("console") / "dev", "--loops", "1",
+    with Cluster(tmp_path_factory.mktemp("console") / "dev", "--worker-threads", "1",
                  "--staleness-bound", "5s", "--repair-interval", "0", nodes=3) as made:
         yield made
 

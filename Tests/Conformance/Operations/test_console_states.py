@@ -37,7 +37,7 @@ def browser(tmp_path_factory):
 def site(tmp_path_factory):
     """Three voters, a cache node in the region eu, and a webhook that stores opt-outs."""
     folder = tmp_path_factory.mktemp("states")
-    with Cluster(folder / "dev", "--loops", "1", "--repair-interval", "0",
+    with Cluster(folder / "dev", "--worker-threads", "1", "--repair-interval", "0",
                  "--staleness-bound", "5s", nodes=3) as made:
         made.cache = joiner(made, "c1", "edge", made.node.entry["peer"],
                             flags=(("--storage-mode", "cache"), ("--region", "eu")))

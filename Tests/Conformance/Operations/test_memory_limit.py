@@ -53,7 +53,7 @@ def test_a_node_at_its_limit_admits_one_large_batch_and_all_small_requests(fresh
 
 @pytest.mark.alone
 def test_a_burst_on_eight_threads_fits_512_mib(fresh):
-    cluster = fresh("--loops", "8", caches=0)
+    cluster = fresh("--worker-threads", "8", caches=0)
     node, body = limited(cluster, "512MiB"), batch(10_000)
 
     def burst(count):

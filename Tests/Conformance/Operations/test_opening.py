@@ -26,7 +26,7 @@ def starting(tmp_path, library, late, **env):
     with open(tmp_path / "log", "wb") as log:
         node = subprocess.Popen(
             [BINARY, "serve", "--bootstrap", "--data", tmp_path / "data", "--cluster-key",
-             tmp_path / "keys" / "cluster.key", "--base-port", str(base), "--loops", "2"],
+             tmp_path / "keys" / "cluster.key", "--base-port", str(base), "--worker-threads", "2"],
             env={"LD_PRELOAD": str(library), "SLOWLISTEN_PORT": str(base + late), **env},
             cwd=tmp_path, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
     try:

@@ -24,7 +24,7 @@ def test_the_most_worker_threads_have_a_reader_each(fresh, tmp_path: Path) -> No
         pytest.skip("256 threads need more open files; raise `ulimit -n`")
     one = fresh()
     one.node.stop()
-    one.node.run(command=replaced(one.node.command, "--loops", 256))
+    one.node.run(command=replaced(one.node.command, "--worker-threads", 256))
     Api(one.node).suppress(reader := address())
     assert quell("backup", "--to", tmp_path / "a.qbk", "--cluster", one.file).returncode == 0
     assert Api(one.node).decision(reader) == "deny"

@@ -24,7 +24,7 @@ def run(cluster: Cluster, *words: str) -> str:
 @pytest.fixture(scope="module", name="one")
 def _one(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """A node with the webhook, the deleted topic `gone` and the deleted stream `old`."""
-    with Cluster(tmp_path_factory.mktemp("items") / "dev", "--loops", "1", "--mail-domain",
+    with Cluster(tmp_path_factory.mktemp("items") / "dev", "--worker-threads", "1", "--mail-domain",
                  "m.example.com", "--authserv-id", "mx.example.com") as made:
         run(made, "fn", "deploy", "--shipped", "webhook")
         run(made, "stream", "add", "old", "--class", "marketing")

@@ -27,7 +27,7 @@ EVER = {"from": "2020-01-01T00:00:00Z", "to": "2099-01-01T00:00:00Z"}
 @pytest.fixture(scope="module", name="three")
 def _three(tmp_path_factory):
     """Three voters and a cache node that take mails."""
-    with Cluster(tmp_path_factory.mktemp("counts") / "dev", "--loops", "1",
+    with Cluster(tmp_path_factory.mktemp("counts") / "dev", "--worker-threads", "1",
                  "--mail-domain", "m.example.com", nodes=3, caches=1) as cluster:
         yield cluster
 

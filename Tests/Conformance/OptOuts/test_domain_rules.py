@@ -25,7 +25,8 @@ from subscriber import everywhere, put, run
 @pytest.fixture(scope="module", name="ruled")
 def _ruled(tmp_path_factory):
     """A voter and a cache node, with domain rules enabled."""
-    with Cluster(tmp_path_factory.mktemp("domains") / "dev", "--loops", "2", caches=1) as made:
+    with Cluster(tmp_path_factory.mktemp("domains") / "dev", "--worker-threads", "2",
+                 caches=1) as made:
         run(made, "tenant", "domain-rules", "demo", "on")
         yield made
 

@@ -136,7 +136,7 @@ def test_ended_means_ended(fresh, tmp_path):
 
     The node was killed in between: the end is on the disk with the mark.
     """
-    cluster, until = fresh("--loops", "1"), int(time.time()) + 60
+    cluster, until = fresh("--worker-threads", "1"), int(time.time()) + 60
     api, people = Api(cluster.node), {reason: address() for reason in ("soft_bounce", "pause")}
     for reason, reader in people.items():
         body = {"address": reader, "stream": "marketing", "topic": "*", "reason": reason,

@@ -15,7 +15,7 @@ MAIL = [("marketing", "news"), ("marketing", "offers"), ("transactional", "recei
 
 @pytest.fixture(scope="module", name="own")
 def _own(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("readers") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("readers") / "dev", "--worker-threads", "1") as made:
         yield made
 
 

@@ -118,7 +118,7 @@ class Shop:
 @pytest.fixture(scope="module", name="shop")
 def _shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
     folder = tmp_path_factory.mktemp("meaning")
-    with Cluster(folder / "dev", "--loops", "1", "--mail-domain", "m.example.com",
+    with Cluster(folder / "dev", "--worker-threads", "1", "--mail-domain", "m.example.com",
                  caches=1) as cluster:
         run(cluster, "settings", "apply", "-", stdin=SETTINGS)
         key = run(cluster, "key", "add", "all", "--tenant", "shop", "--scopes",

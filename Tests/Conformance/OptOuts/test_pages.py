@@ -37,7 +37,7 @@ def acme(tmp_path_factory):
     folder = tmp_path_factory.mktemp("pages")
     (folder / "logo.png").write_bytes(png())
     (folder / "words.json").write_text(json.dumps({"he": HEBREW}))
-    with Cluster(folder / "dev", "--loops", "1") as made:
+    with Cluster(folder / "dev", "--worker-threads", "1") as made:
         for flags in (["--name", NAME, "--color", "#7a1f5c", "--contact", "help@acme.example"],
                       ["--logo", folder / "logo.png", "--words", folder / "words.json"]):
             done = quell("pages", *flags, "--cluster", made.file)

@@ -312,7 +312,7 @@ def test_a_broken_page_loses_no_choice(as_wasm):
 
 def test_a_deployed_page(tmp_path):
     """A copy of Functions/preferences, changed and deployed, is what people see; it can go back."""
-    with Cluster(tmp_path / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1") as cluster:
         api, node = Api(cluster.node), cluster.node
         folder = shipped("preferences", tmp_path)
         edit(folder, "Sources/WordsEnglish.swift", "Choose which mail", "Decide which mail")

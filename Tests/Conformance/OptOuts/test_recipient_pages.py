@@ -16,7 +16,7 @@ LANGUAGES = ["de", "fr", "es", "it", "pt", "pt-BR", "nl", "pl", "ar", "ja"]
 @pytest.fixture(scope="module", name="shop")
 def _shop(tmp_path_factory):
     """A sender with titles, a hidden topic, a light color and a sign-up page."""
-    with Cluster(tmp_path_factory.mktemp("pages") / "dev", "--loops", "2") as made:
+    with Cluster(tmp_path_factory.mktemp("pages") / "dev", "--worker-threads", "2") as made:
         for name in ("events", "winback"):
             add_topic(made, name)
         for name, *flags in (

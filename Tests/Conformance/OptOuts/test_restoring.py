@@ -18,7 +18,8 @@ from subscriber import everywhere, run
 
 @pytest.fixture(scope="module", name="one")
 def _one(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("restoring") / "dev", "--loops", "1", "--mail-domain",
+    with Cluster(tmp_path_factory.mktemp("restoring") / "dev", "--worker-threads", "1",
+                 "--mail-domain",
                  "m.example.com", "--authserv-id", "mx.example.com") as made:
         yield made
 

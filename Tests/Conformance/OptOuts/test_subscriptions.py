@@ -26,7 +26,7 @@ RACES = 1_000 if os.environ.get("QUELL_LIVE") == "full" else 40
 def _four(tmp_path_factory):
     """Three voters and a cache node."""
     folder = tmp_path_factory.mktemp("subscriptions") / "dev"
-    with Cluster(folder, "--loops", "2", nodes=3, caches=1) as made:
+    with Cluster(folder, "--worker-threads", "2", nodes=3, caches=1) as made:
         yield made
 
 

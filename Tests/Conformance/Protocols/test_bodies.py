@@ -115,7 +115,7 @@ def test_expectation(node):
 def test_cap(fresh):
     """64 MiB may be on their way to a loop, half of them one tenant's; then that tenant gets 503,
     others and small requests go on."""
-    cluster = fresh("--loops", "1")
+    cluster = fresh("--worker-threads", "1")
     node, reader = cluster.node, address()
     api = Api(node)
     token = api.links([reader])[0]["token"]

@@ -26,7 +26,7 @@ LISTENERS = ["public", "admin"]
 @pytest.fixture(scope="module")
 def described(tmp_path_factory):
     """A node of this test's own, whose settings strangers may change."""
-    with Cluster(tmp_path_factory.mktemp("openapi") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("openapi") / "dev", "--worker-threads", "1") as made:
         # What schemathesis likes to begin with, so that it does not always hear 404.
         for verb in (["stream", "add", "0"], ["topic", "add", "0", "--stream", "0"],
                      ["addresses", "on"]):

@@ -49,7 +49,7 @@ class Site:
 
 @pytest.fixture(scope="module", name="site")
 def _site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    with Cluster(tmp_path_factory.mktemp("parameters") / "dev", "--loops", "1") as cluster:
+    with Cluster(tmp_path_factory.mktemp("parameters") / "dev", "--worker-threads", "1") as cluster:
         yield Site(cluster)
 
 

@@ -22,7 +22,7 @@ def test_limits_hold_for_the_client(fresh):
     """A client that sends invalid links all the time is told less; others behind the same proxy,
     and the proxy itself, are not. What the client has written into the field itself counts nothing.
     """
-    node = fresh("--loops", "1").node
+    node = fresh("--worker-threads", "1").node
     guilty = "X-Forwarded-For: 198.51.100.7, 203.0.113.9"
     whole = bad_link(node, guilty)
     assert b" 404 " in whole.splitlines()[0], whole

@@ -61,7 +61,7 @@ def old_links(node, count):
 @pytest.fixture(scope="module")
 def cut_off(tmp_path_factory):
     """A voter and a cache node without a majority, and an address that has opted out."""
-    with Cluster(tmp_path_factory.mktemp("rebalancing") / "dev", "--loops", "1",
+    with Cluster(tmp_path_factory.mktemp("rebalancing") / "dev", "--worker-threads", "1",
                  "--staleness-bound", "5s", nodes=3, caches=1) as cluster:
         cluster.gone = address()
         Api(cluster.node).suppress(cluster.gone)

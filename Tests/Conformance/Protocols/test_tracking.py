@@ -15,7 +15,7 @@ from resp_clients import Asker
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three nodes that tests of this module may end."""
-    with Cluster(tmp_path_factory.mktemp("tracking") / "dev", "--loops", "1",
+    with Cluster(tmp_path_factory.mktemp("tracking") / "dev", "--worker-threads", "1",
                  "--staleness-bound", "10s", nodes=3) as made:
         yield made
 

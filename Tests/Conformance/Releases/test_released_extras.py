@@ -77,7 +77,7 @@ def test_a_cache_node_delivers_the_outbox_of_its_release(tmp_path, name):
 
         assert decisions() == {"allow"}
         (extra / told["outbox"]["data"]).rename(tmp_path / "c1")
-        joiner(cluster, "c1", "z1", cluster.node.entry["peer"], flags=[("--holds", "cache")])
+        joiner(cluster, "c1", "z1", cluster.node.entry["peer"], flags=[("--storage-mode", "cache")])
         eventually(lambda: decisions() == {decision}, "every voter has the click")
 
 

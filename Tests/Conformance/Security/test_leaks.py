@@ -22,7 +22,8 @@ STEPS = dict(re.findall(r"(?ms)^## ([^\n]+)\n(?:(?!^## ).)*?```sh\n(.*?)```", BO
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """One cluster loses all its keys, one after the other."""
-    with Cluster(tmp_path_factory.mktemp("leaks") / "dev", "--loops", "1", nodes=3) as cluster:
+    with Cluster(tmp_path_factory.mktemp("leaks") / "dev", "--worker-threads", "1",
+                 nodes=3) as cluster:
         (cluster.dir / "backups").mkdir()
         yield cluster
 

@@ -10,7 +10,7 @@ from subscriber import manage_path, put, run, save
 
 @pytest.fixture(scope="module", name="one")
 def _one(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("scopes") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("scopes") / "dev", "--worker-threads", "1") as made:
         yield made
 
 

@@ -48,7 +48,8 @@ class Platform:
 
 @pytest.fixture(scope="module", name="web")
 def _web(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Platform]:
-    with Cluster(tmp_path_factory.mktemp("role") / "dev", "--loops", "1", caches=1) as cluster:
+    with Cluster(tmp_path_factory.mktemp("role") / "dev", "--worker-threads", "1",
+                 caches=1) as cluster:
         yield Platform(cluster)
 
 

@@ -71,7 +71,7 @@ def test_a_running_import_stops(cluster: Cluster, api: Api) -> None:
 
 def test_an_export_is_cut_off(tmp_path) -> None:
     """A reader that was slow cannot fetch the rest, or take its part for the whole."""
-    with Cluster(tmp_path / "dev", "--loops", "1") as own:
+    with Cluster(tmp_path / "dev", "--worker-threads", "1") as own:
         # More than the kernel's 4 MiB of socket buffer.
         people = "".join(f"reader{n}@people.example\n" for n in range(40_000))
         Api(own.node).ok("POST", "/v1/import?stream=marketing", people, media_type="text/csv")

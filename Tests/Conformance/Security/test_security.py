@@ -98,7 +98,7 @@ class Tenants:
 @pytest.fixture(scope="module")
 def tenants(tmp_path_factory):
     """The cluster for all of this file."""
-    with Cluster(tmp_path_factory.mktemp("security") / "dev", "--loops", "1") as made:
+    with Cluster(tmp_path_factory.mktemp("security") / "dev", "--worker-threads", "1") as made:
         yield Tenants(made)
 
 

@@ -22,7 +22,8 @@ DEMO = ("--tenant", "demo")
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     """Three voters and a cache node, with two worker threads each."""
-    with Cluster(tmp_path_factory.mktemp("shared") / "dev", "--loops", "2", "--mail-domain",
+    with Cluster(tmp_path_factory.mktemp("shared") / "dev", "--worker-threads", "2",
+                 "--mail-domain",
                  "m.example.com", nodes=3, caches=1) as made:
         yield made
 

@@ -21,7 +21,7 @@ PLATFORM = ("--tenant", "*")
 @pytest.fixture(scope="module", name="three")
 def _three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     folder = tmp_path_factory.mktemp("signup") / "dev"
-    with Cluster(folder, "--loops", "1", nodes=3, caches=1) as cluster:
+    with Cluster(folder, "--worker-threads", "1", nodes=3, caches=1) as cluster:
         yield cluster
 
 

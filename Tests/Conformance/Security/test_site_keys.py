@@ -18,7 +18,8 @@ from site_nodes import add_site_key, site_node, site_port
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("sites") / "dev", "--loops", "2", "--site") as made:
+    with Cluster(tmp_path_factory.mktemp("sites") / "dev", "--worker-threads", "2",
+                 "--site") as made:
         yield made
 
 

@@ -24,7 +24,8 @@ SENT_SETTINGS = {"site", "tenant", "token-key", "stream", "topic", "key", "voter
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("sites") / "dev", "--loops", "2", "--site") as made:
+    with Cluster(tmp_path_factory.mktemp("sites") / "dev", "--worker-threads", "2",
+                 "--site") as made:
         verb(made.node, "tenant", "add", "globex")
         yield made
         assert made.node.is_ready()

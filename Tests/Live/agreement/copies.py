@@ -29,7 +29,8 @@ def restore(testbed, name, backup):
     testbed.run("restore", backup, "--data", entry["data"], "--keys", keys, "--name", name,
                 "--recovery-key", cluster.dir / "keys/recovery.key")
     entry["command"] = [
-        entry["command"][0], "serve", "--name", name, "--data", entry["data"], "--loops", "1",
+        entry["command"][0], "serve", "--name", name, "--data", entry["data"],
+        "--worker-threads", "1",
         "--base-port", entry["http"].partition(":")[2], "--busy-wait-us", "0",
         "--cluster-key", str(keys / "cluster.key")]
     # The first cluster stops the node, which has an admin key of its own.

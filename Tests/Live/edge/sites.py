@@ -9,7 +9,8 @@ from cluster import Cluster, address, eventually, is_running, replaced, split
 from networked import Networked
 
 FULL_NODES = 4
-FLAGS = ("--loops", "2", "--busy-wait-us", "0", "--public-url", "https://unsubscribe.example.com",
+FLAGS = ("--worker-threads", "2", "--busy-wait-us", "0",
+         "--public-url", "https://unsubscribe.example.com",
          "--mail-domain", "m.example.com", "--milter-listen", "127.0.0.1")
 CLOCK_TOLERANCE = 1.02
 """The nodes allow for clocks whose rates differ by 1%."""

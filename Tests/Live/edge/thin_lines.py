@@ -114,7 +114,8 @@ class ThinSites(Networked):
     def __init__(self, directory: Path, network: Distances, shapes: list[Shape],
                  *flags: str, program: Path | None = None) -> None:
         resting = [] if program else ["--busy-wait-us", "0"]  # early releases lack this option
-        super().__init__(directory, network, "--loops", "1", *resting, *flags, nodes=VOTERS)
+        super().__init__(directory, network, "--worker-threads", "1", *resting, *flags,
+                         nodes=VOTERS)
         self.shapes, self.program = shapes, program
         self.lines: dict[Node, ThinLine] = {}
 
