@@ -32,7 +32,6 @@ from .errors import QuellError
 from .feed import Change, Event, Feed
 from .nodes import IDLE_CONNECTIONS, Failure, Node, Nodes, Request, is_client_error
 from .outages import FailOpen, logger
-from .overrides import newer_keywords
 from .pool import Gate, Joiner
 from .prepared import Prepared, PreparedAnswers, read_prepared
 from .race import Race, first_usable
@@ -131,8 +130,8 @@ class AsyncClient:
     - `tls`: for a private authority, `ssl.create_default_context(cafile=...)`; nodes from
       `QUELL_NODES` are verified with `QUELL_CA_FILE` if that is set
     - `cache`: keeps allows in this process until a node takes them back
-    - `on_refusal`: with `"unknown"`, a check for an unknown stream or topic returns `unknown`, as
-      in 0.2.0; by default the variable `QUELL_ON_REFUSAL`, or `"raise"`
+    - `on_refusal`: with `"unknown"`, a check for an unknown stream or topic returns `unknown`;
+      by default the variable `QUELL_ON_REFUSAL`, or `"raise"`
     """
 
     def __init__(
@@ -454,8 +453,8 @@ class AsyncClient:
         first; with `"$"`, only future changes. Raises `QuellError` for a wrong key or stream.
         `all_tenants` reads every tenant's changes, and needs an API key of scope `feed`.
         """
-        newer = newer_keywords(self.events, addresses=addresses, all_tenants=all_tenants)
-        events = self.events(after=after, stream=stream, **newer)
+        events = self.events(
+            after=after, stream=stream, addresses=addresses, all_tenants=all_tenants)
         try:
             async for event in events:
                 if isinstance(event, Change):
@@ -591,7 +590,7 @@ class AsyncClient:
                 request = Request(path, body_of(question, left), uncounted=uncounted)
                 found = await race.next_usable(request, partial(read_by_index, left))
                 if isinstance(found, Failure):
-                    # Since 0.2.0, programs rely on a check with a revoked key being `unknown`.
+                    # A plain check with a revoked key fails closed, and does not raise.
                     is_unknown = kind is Answer and (
                         found.status in (401, 403) or self._on_refusal == "unknown")
                     has_no_route = found.status == 404 and found.is_refusal is None

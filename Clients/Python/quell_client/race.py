@@ -169,8 +169,7 @@ class Race(Generic[Read]):
             if reply.status != 200:
                 return Failure.of_reply(reply.status, reply.body)
             if self._request.headers.get("Accept", reply.media_type) != reply.media_type:
-                return Failure(
-                    "the answer has another media type; the node may be older than 0.3.0")
+                return Failure("the answer has another media type")
             return read(reply.body)
         except (Broken, Unusable) as error:
             return Failure(str(error))

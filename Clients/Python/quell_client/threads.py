@@ -29,7 +29,6 @@ from .cache import Cache
 from .client import AsyncClient, Question, nodes_and_key, several, tls_of_environment
 from .compact import Codes
 from .feed import Change, Event
-from .overrides import newer_keywords
 from .prepared import Prepared, PreparedAnswers
 from .results import Consent, Document, Imported, Link, Preferences, Recipients, Suppression
 from .uploads import Source, materialized
@@ -349,7 +348,7 @@ class Client:
                 ref_column=ref_column, where=where, all_rows=all_rows,
                 skip_resubscribed=skip_resubscribed, allow_erasure=allow_erasure,
                 domain_rules=domain_rules, contacts=contacts,
-                **newer_keywords(client.import_list, skip_never_subscribed=skip_never_subscribed)))
+                skip_never_subscribed=skip_never_subscribed))
 
     def people(self, addresses: Iterable[str]) -> List[Optional[str]]:
         """The `person` of each address, as changes name it; None for what is no address.
@@ -386,8 +385,8 @@ class Client:
         Raises `QuellError` where the key or a name is wrong. `all_tenants` reads every tenant's
         changes, and needs an API key of scope `feed`.
         """
-        newer = newer_keywords(self.events, addresses=addresses, all_tenants=all_tenants)
-        for event in self.events(after=after, stream=stream, **newer):
+        for event in self.events(
+                after=after, stream=stream, addresses=addresses, all_tenants=all_tenants):
             if isinstance(event, Change):
                 yield event
 

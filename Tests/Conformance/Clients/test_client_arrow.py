@@ -121,7 +121,7 @@ def test_only_unknown_rows_go_to_the_next_node(pa, arrow):
 
 
 @pytest.mark.parametrize("answer, cause", [
-    (reply(b"\1\1", head="Content-Type: application/json\r\n"), "older than 0.3.0"),
+    (reply(b"\1\1", head="Content-Type: application/json\r\n"), "another media type"),
     (reply(b"\1", head="Content-Type: application/octet-stream\r\n"), "1 answers to 2")])
 def test_an_answer_that_does_not_fit_allows_no_row(pa, arrow, answer, cause):
     with Pretender(lambda _: answer) as mock, pytest.raises(QuellError, match=cause):

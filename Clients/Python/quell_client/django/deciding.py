@@ -10,7 +10,6 @@ from ..client import Question
 from ..errors import QuellError
 from ..nodes import Failure
 from ..outages import LATE_SECONDS
-from ..overrides import newer_keywords
 from ..prepared import Prepared
 from ..threads import Client
 from .failures import NotSent, RequestRefused, logger
@@ -123,13 +122,11 @@ class Decider:
         addresses, refs = [one.address for one in group], [one.ref for one in group]
         try:
             if seconds is None:
-                newer = newer_keywords(
-                    self._client.prepare_many, dispensable=("uncounted_tag", "tag_links"),
-                    attributes=dict(question.attributes), uncounted_tag=question.uncounted_tag,
-                    tag_links=question.tag_links)
                 return self._client.prepare_many(
                     addresses, stream=question.stream, topic=question.topic, refs=refs,
-                    message=question.message, tag=question.tag, **newer)
+                    message=question.message, tag=question.tag,
+                    attributes=dict(question.attributes), uncounted_tag=question.uncounted_tag,
+                    tag_links=question.tag_links)
             arguments = seconds, question, list(zip(addresses, refs)), may_fail_open
             return self._client._background().run(lambda one: one._prepare_within(*arguments))
         except QuellError as error:

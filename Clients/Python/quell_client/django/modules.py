@@ -1,7 +1,7 @@
 """The entries of `TRANSACTIONAL_MODULES`.
 
 `=shop` is that module alone, and `shop.*` is the package with all its submodules. A plain `shop`
-means the same as `shop.*`, although release 0.3.0 read it as `=shop`.
+means the same as `shop.*`.
 """
 
 import importlib.util

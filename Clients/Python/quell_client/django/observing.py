@@ -50,8 +50,6 @@ class Observer:
             if type(error).__name__ == "SoftTimeLimitExceeded":
                 raise  # Celery interrupts the task with this, wherever it is.
             cause = str(error) if isinstance(error, ImproperlyConfigured) else describe(error)
-            if getattr(error, "status", None) == 404:
-                cause = f"observe mode needs Quell 0.4.0 ({cause})"
         self._unobserved.add(left, cause)
 
     def _labelled(self, messages: List[Tuple[Any, Recipients]], options: Options,

@@ -74,7 +74,7 @@ def find_target(message: Any, options: Options, origin: Origin) -> Tuple[Optiona
     package = package_of(origin.module, (*ACCOUNT_MODULES, *options["transactional_modules"]))
     by_module = f"module {package}", options["transactional_stream"]
     if origin.connection:
-        # As in 0.3.0, a module that is listed by its full name overrides the connection.
+        # A module that is listed by its full name overrides the connection.
         names = map(module_name, options["transactional_modules"])
         is_listed = package in ACCOUNT_MODULES or origin.module in names
         return by_module if is_listed else ("message", origin.connection)
