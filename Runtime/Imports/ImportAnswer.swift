@@ -8,7 +8,7 @@
 //      "before_consent":{"count":1,"line":9},         suppressed, though older than a consent
 //      "resubscribed":{"count":1,"line":9},           skipped for that; only if that was asked for
 //      "decisions":[{"action","column","value","count"}],"warnings":["..."],
-//      "id":"...",                                    for `undo`; since format 4
+//      "id":"...",                                    for `undo`
 //      "cluster":"...","tenant":"...","pepper":"..."} only for `identify`
 //
 // Everything behind `rejected` stands there only when it has something to say.
@@ -165,7 +165,7 @@ extension ImportSession {
         json.field("expiring", expiring)
         json.field("exceptions", restoredExceptions)
         json.field("stops_transactional", transactional)
-        // Also with a count of 0: it tells the caller that this node knows the parameter.
+        // Also with a count of 0: the commands of 0.9.0 look for the field.
         json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed)
         if objections != (0, 0, 0) {
             json.field("objections_accepted", objections.accepted)

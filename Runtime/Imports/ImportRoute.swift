@@ -119,12 +119,12 @@ package final class ImportService {
         if call.mediaType == Array("application/x-www-form-urlencoded".utf8) {
             session.form = FormBody()
         }
-        if plan.undo != nil, worker.catalog.has(.provenance) {
+        if plan.undo != nil {
             session.repeatedImports = nil
             let job = TimeUndoPreparation(exchange, plan.tenant, writes: writes, on: worker)
             job.done = { (session.fence, session.repeatedImports) = ($0, $1) }
             guard jobs.begin(job, into: &answer) == .later else { return .answered }
-        } else if plan.origin != nil, worker.cache == nil {
+        } else if worker.cache == nil {
             session.maySkipRows = worker.view.mayAllow(worker.now())
             session.fence = UndoFence(of: plan.tenant) { worker.catalog.registers[$0] }
         }
@@ -150,7 +150,6 @@ package final class ImportService {
         let undo = try undoPlan(call, by: asker, scope)
         let column = call.parameter("column").map { String(decoding: $0, as: UTF8.self) }
         let ref = call.parameter("ref").map { String(decoding: $0, as: UTF8.self) }
-        if ref != nil { try worker.catalog.require(.externalIDs) }
         var options = ListOptions(column: column, ref: ref, nowMillis: worker.now().wallMillis)
         try call.readChoices(into: &options)
         if reason == .erasure { options.allowsErasure = true }
@@ -368,8 +367,6 @@ package final class ImportService {
             do throws(RefFault) {
                 ref = try checkedRef(session.batch.text.span.extracting(place))
             } catch { ref = [] }
-            // An export may bring some before the upgrade is finalized.
-            if !worker.catalog.has(.externalIDs) { ref = [] }
             if ref.isEmpty { session.refsLeftOut.add(line: row.line) }
         }
         session.name(key, ref)

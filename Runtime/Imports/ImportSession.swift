@@ -90,7 +90,7 @@ struct ImportPlan {
     let identifies: Bool
     /// Nil unless the list is undone by time.
     let undo: ImportUndoPlan?
-    /// The import's ID; nil for an undo, and before format 4.
+    /// The import's ID; nil for an undo.
     let origin: ListOrigin?
     /// The evidence of the exceptions that the import restores; nil if it may restore none.
     var exceptionEvidence: [UInt8]?
@@ -140,7 +140,7 @@ final class ImportSession {
     var collecting: RepeatBatch = RepeatBatch()
     var settling: RepeatBatch?
     var batchesCount: UInt32 = 0
-    /// False on a cache node, before format 4, and without a lease.
+    /// False on a cache node, and without a lease.
     var maySkipRows: Bool = false
     /// The tenant's fence as it was last read; in an undo by time, the undo's own.
     var fence: UndoFence = UndoFence(millis: 0)

@@ -42,21 +42,18 @@ extension ImportSession {
 }
 
 extension ImportService {
-    /// The ID that an import continues, or a new one; nil for an undo, and before format 4.
+    /// The ID that an import continues, or a new one; nil for an undo.
     func importOrigin(_ call: Call, by asker: RecognisedKey) throws -> ListOrigin? {
         guard call.parameter("undo") == nil else { return nil }
         var id = ImportID(startMillis: worker.now().wallMillis, random: .random(in: .min ... .max))
         if let text = call.parameter("id") {
-            try worker.catalog.require(.provenance)
             guard let given = ImportID(text: text) else {
                 throw Refused(.badRequest, "`id` must be the `id` of an earlier import's response.")
             }
             try refuseFuture(given)
             id = given
         }
-        guard worker.catalog.has(.provenance) else { return nil }
-        let keepsWriteTime: Bool = worker.catalog.has(.importWrites)
-        return ListOrigin(id: id, actor: asker.key.principal, keepsWriteTime: keepsWriteTime)
+        return ListOrigin(id: id, actor: asker.key.principal, keepsWriteTime: true)
     }
 
     /// An undo's fence includes its import and never moves back, so a mistyped ID must not set it.
@@ -99,7 +96,6 @@ extension ImportService {
         try call.refuseRepeated("undo")
         guard let id = call.parameter("undo").flatMap({ ImportID(text: $0) }) else { return nil }
         try needUndoRights(asker)
-        try worker.catalog.require(.provenance)
         try refuseFuture(id)
         let note = ImportUndoNote(undo: hexText(id.raw), by: asker, worker.catalog)
         return { [writes, worker, tenant = asker.tenant.id] in

@@ -19,9 +19,7 @@ extension ImportService {
 
     /// The evidence of restored exceptions; nil if this key or this node may not write any.
     func exceptionEvidence(by asker: RecognisedKey) -> [UInt8]? {
-        guard asker.key.scopes.contains(.consent), worker.cache == nil,
-            worker.catalog.has(.preferences)
-        else { return nil }
+        guard asker.key.scopes.contains(.consent), worker.cache == nil else { return nil }
         let evidence: [UInt8] = Array("{\"method\":\"imported exception\"}".utf8)
         return worker.catalog.attributed(evidence, to: asker.key, isBulk: true)
     }
