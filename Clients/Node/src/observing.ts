@@ -42,10 +42,9 @@ export class Reporter {
       this.#unobserved += count;
       if (performance.now() < this.#pausedUntil) return;
       this.#pausedUntil = performance.now() + PAUSE_MILLIS;
-      const { status, message } = error as QuellError;
-      const hint = status === 404 ? "observe mode needs Quell 0.4.0; " : "";
+      const { message } = error as QuellError;
       this.logger.warn(
-        `Quell has not observed ${this.#unobserved} recipients since start: ${hint}${message}`);
+        `Quell has not observed ${this.#unobserved} recipients since start: ${message}`);
     }
   }
 }

@@ -235,9 +235,7 @@ final class Client
             }
         };
         try {
-            $nodes = $this->nodes();
-            $more = $nodes instanceof HttpNodes ? compact('failsOpen') : [];
-            $nodes->post($path, $body, $deadline, $read, ...$more);
+            $this->nodes()->post($path, $body, $deadline, $read, failsOpen: $failsOpen);
         } catch (Unavailable $error) {
             $isRejected = $error->getCode() === Unavailable::REJECTED;
             $result = ['reason' => $error->getMessage(), 'rejected' => $isRejected];

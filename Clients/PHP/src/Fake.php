@@ -62,6 +62,7 @@ final class Fake implements Nodes
         \Closure $read,
         string $id = '',
         string $method = 'POST',
+        bool $failsOpen = false,
     ): mixed {
         if ($this->isDown) {
             throw new Unavailable('the fake is down');

@@ -34,7 +34,6 @@ final class HttpNodes implements Nodes
         $this->nodes = array_map(fn ($url) => new Endpoint($url), [...array_unique($list)]);
     }
 
-    /** @param bool $failsOpen Whether mail is sent unchecked if the call fails. */
     public function post(
         string $path,
         array $body,

@@ -9,11 +9,11 @@ interface Nodes
 {
     /**
      * Returns what $read makes of a response. If it throws Unavailable, the next node is tried.
-     * Only the calls for preferences also pass `method`, so a double may lack that parameter.
      *
      * @param array<string, mixed> $body
      * @param \Closure(array<mixed>): mixed $read
      * @param string $id The idempotency key, if any.
+     * @param bool $failsOpen Whether mail is sent unchecked if the call fails.
      */
     public function post(
         string $path,
@@ -21,6 +21,8 @@ interface Nodes
         float $seconds,
         \Closure $read,
         string $id = '',
+        string $method = 'POST',
+        bool $failsOpen = false,
     ): mixed;
 
     /** True for a few seconds after a request has timed out. */

@@ -4,7 +4,6 @@ require "securerandom"
 require_relative "errors"
 require_relative "answer"
 require_relative "nodes"
-require_relative "overrides"
 
 # The client for the Quell opt-out service. Bundler loads this file.
 module Quell
@@ -115,8 +114,7 @@ module Quell
     def decide_batch(path, given, body, deadline, fails_open)
       fresh = Time.now..(Time.now + @fresh_for)
       decided = []
-      options = Overrides.fails_open(fails_open && @nodes.is_a?(Nodes), @nodes, :post)
-      @nodes.post(path, body, deadline, **options) do |response|
+      @nodes.post(path, body, deadline, fails_open:) do |response|
         found = read(response, given, body[:addresses], fresh)
         raise Unavailable, "a link is missing" if path == "/v1/prepare" && found.any?(&:lacks_link?)
 

@@ -98,11 +98,10 @@ module Quell
         status.keys.select { |address| status[address] == :unsent }
       end
 
-      def question(call)
+      def question
         { stream: @plan.stream, topic: @plan.topic, attributes: @plan.attributes,
           message: @plan.header("message") || @mail.quell_unfinished,
-          deadline: (@settings.fail_open_after if fail_open?),
-          **Overrides.fails_open(fail_open?, @settings.client, call) }
+          deadline: (@settings.fail_open_after if fail_open?), fails_open: fail_open? }
       end
 
       def prepare(addresses)
@@ -113,7 +112,7 @@ module Quell
 
         refs = addresses.map { |one| @plan.ref_for(one) }
         tag = @plan.header("tag")
-        @settings.client.prepare(addresses, **question(:prepare), tag:, refs:).all
+        @settings.client.prepare(addresses, **question, tag:, refs:).all
       end
 
       def send_checked(addresses)
@@ -132,7 +131,7 @@ module Quell
 
       def check_again(answer)
         @settings.client
-                 .check([answer.address], **question(:check), uncounted_tag: @plan.header("tag"))
+                 .check([answer.address], **question, uncounted_tag: @plan.header("tag"))
                  .all.first
       end
 
