@@ -63,7 +63,7 @@ class Shop(Sink):
             "mail.default": "smtp", "mail.mailers": self.mailers, "mail.quell": self.quell}
 
     def add_quell_mailer(self, is_alone: bool = True) -> None:
-        """Makes the default mailer one with the transport `quell`, as release 0.5.0 required."""
+        """Makes the default mailer one with the transport `quell`."""
         self.quell = self.mailers["quell"] = {"transport": "quell", "mailer": "smtp", **self.quell}
         self.mailers["around"] = {"transport": "failover", "mailers": ["quell", "second"]}
         self.config["mail.default"] = "quell"
@@ -160,11 +160,11 @@ def test_the_applications_limits_win(shop: Shop, own: Cluster, settings: str) ->
     """Each line counts a job's attempts during an outage, up to five."""
     if settings == "quell mailer":
         shop.add_quell_mailer()
-    cases = [("", "", 5 if settings == "all mailers" else 1), ("", "--tries=1", 1),
+    cases = [("", "", 5), ("", "--tries=1", 1),
              ("", "--tries=3", 3), ("$mail->tries = 1;", "", 1),
              ("$mail->tries = 2;", "--tries=4", 2),
              ("$mail->maxExceptions = 2;", "--tries=4", 2),
-             ("$mail->maxExceptions = 2;", "", 2 if settings == "all mailers" else 1),
+             ("$mail->maxExceptions = 2;", "", 2),
              ("$mail->retryUntil = time() - 1;", "", 1),
              ("$mail->retryUntil = time() + 3600;", "--tries=1", 5)]
     with outage(own, "stopped"):
@@ -173,30 +173,39 @@ def test_the_applications_limits_win(shop: Shop, own: Cluster, settings: str) ->
             for setting, options, _ in cases)) == [str(count) for *_, count in cases]
 
 
-@pytest.mark.parametrize(("settings", "busy", "after_kill"),
-                         [("all mailers", "5", [ANN, BOB]), ("quell mailer", "1", [])])
-def test_failures_that_are_not_quells(
-        shop: Shop, settings: str, busy: str, after_kill: list[str]) -> None:
-    """A provider's rejection is final. With 0.5.0's settings, so is every such failure."""
+@pytest.mark.parametrize("settings", ["all mailers", "quell mailer"])
+def test_failures_that_are_not_quells(shop: Shop, settings: str) -> None:
+    """Only a provider's rejection is final."""
     if settings == "quell mailer":
         shop.add_quell_mailer()
     assert shop.php(QUEUE + "DB::table('jobs')->update(['attempts' => 1]); work();") == ["[]"]
-    assert shop.recipients == after_kill
-    for status, count in ((422, "1"), (429, busy), (503, busy)):
+    assert shop.recipients == [ANN, BOB]
+    for status, count in ((422, "1"), (429, "5"), (503, "5")):
         shop.mailers["smtp"] = {"transport": "provider", "status": status}
         assert shop.php("attempts(new Newsletter());") == [count]
         assert shop.log.count(f"The provider responds with {status}") == int(count)
 
 
 def test_a_quell_mailers_job_outlasts_an_outage(shop: Shop, own: Cluster) -> None:
-    """Its payload sets no attempts, so a worker with any release applies its own limit."""
     shop.add_quell_mailer()
-    payload, = shop.php(QUEUE + "echo DB::table('jobs')->value('payload');")
-    assert json.loads(payload)["maxTries"] is None
+    shop.php(QUEUE)
     with outage(own, "stopped"):
-        assert "[]" not in shop.php("work('--tries=100'); work('--tries=100');")
-    assert shop.php("work('--tries=100');") == ["[]"] and shop.recipients == [ANN, BOB]
+        assert "[]" not in shop.php("work(); work();")
+    assert shop.php("work();") == ["[]"] and shop.recipients == [ANN, BOB]
     assert not [one for one in (shop.folder / "c").rglob("*") if one.is_file()]
+
+
+def test_jobs_stay_unchanged_unless_quell_can_stop_mail(shop: Shop) -> None:
+    def tries() -> int | None:
+        code = "echo DB::table('jobs')->latest('id')->value('payload');"
+        return json.loads(shop.php(QUEUE + code)[0])["maxTries"]
+    del shop.config["mail.quell"]
+    assert tries() is None
+    shop.quell["mode"] = "observe"
+    shop.mailers["quell"] = {"transport": "quell", "mailer": "smtp", **shop.quell}
+    assert tries() is None
+    shop.mailers["strict"] = shop.mailers["quell"] | {"mode": "suppress"}
+    assert tries() == 0
 
 
 def test_another_worker_command_keeps_its_tries(shop: Shop) -> None:

@@ -20,9 +20,6 @@ use Quell\Mailer\Progress;
  * Only the payload can lift Laravel's limit of one attempt, and the payload overrides the worker's
  * `--tries`, which is unknown when the job is queued. The payload therefore allows any number of
  * attempts, and this class applies the worker's limit or, if there is none, its own.
- *
- * Without the key `quell` in config/mail.php, payloads stay unchanged. Such an application may have
- * workers with the package of 0.5.0, which would repeat a changed payload without a limit.
  */
 final class Retries
 {
@@ -50,9 +47,7 @@ final class Retries
         if (!$isMail || isset($payload['maxTries']) || isset($payload['retryUntil'])) {
             return [];
         }
-        $config = config('mail.quell');
-        return $config === null || ($config['mode'] ?? null) === 'observe'
-            ? [] : ['maxTries' => 0, self::FIELD => true];
+        return Transports::canStopMail() ? ['maxTries' => 0, self::FIELD => true] : [];
     }
 
     /** Packages add worker commands under their own names. A job may call other commands. */

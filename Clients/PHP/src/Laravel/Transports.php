@@ -37,14 +37,28 @@ final class Transports
         $this->builders = new \WeakMap();
     }
 
+    /** False if Quell is not configured, or only observes. */
+    public static function canStopMail(): bool
+    {
+        $checks = fn (array $config): bool => ($config['mode'] ?? null) !== 'observe';
+        return (bool) array_filter(self::configs(), $checks);
+    }
+
     /** @return array<string, mixed>|null The settings for mailers that have none of their own. */
     private static function config(): ?array
     {
+        return Arr::first(self::configs());
+    }
+
+    /** @return array<array<string, mixed>> The key `quell`, then the default and other mailers. */
+    private static function configs(): array
+    {
         $mailers = config('mail.mailers', []);
-        return config('mail.quell') ?? Arr::first(
+        $own = array_filter(
             [$mailers[config('mail.default') ?? ''] ?? [], ...array_values($mailers)],
             fn (mixed $mailer): bool => ($mailer['transport'] ?? null) === 'quell',
         );
+        return config('mail.quell') === null ? $own : [config('mail.quell'), ...$own];
     }
 
     public function noteBuilder(MessageSending $event): void
