@@ -1,5 +1,6 @@
 """Laravel's mailers and queue workers with the PHP package, in two Debian releases."""
 
+import contextlib
 import json
 import math
 import shutil
@@ -309,10 +310,20 @@ def test_beside_a_quell_mailer_only_marketing_mail_is_checked(shop: Shop, own: C
         assert shop.php(code + f"attempt('array', new Newsletter(), '{ANN}');") == [
             "none", "none", "NotSent", "NotSent", "NotSent", "none"]
     shop.quell["key"] = "wrong"
-    assert shop.php(offer) == ["Refused"] and "cannot tell" not in shop.log
-    with outage(own, "stopped"):
-        assert shop.php("cache()->flush();" + offer) == ["none"]
-    assert "cannot tell whether deals is a marketing stream" in shop.log
+    assert shop.php(offer) == ["Refused"]
+
+
+@pytest.mark.parametrize(("key", "error"), [(None, "NotSent"), ("wrong", "Refused")])
+def test_beside_a_quell_mailer_a_stream_of_unknown_class_is_not_sent(
+        shop: Shop, own: Cluster, key: str | None, error: str) -> None:
+    shop.quell.update(key=key or own.api_key, fail_open_streams=["login"],
+                      streams=STREAMS | {"Letter": "login"})
+    shop.add_quell_mailer()
+    with contextlib.nullcontext() if key else outage(own, "stopped"):
+        assert shop.php(f"""attempt('second', new Offer(), '{LEA}');
+            attempt('second', new Receipt(), '{ANN}');
+            attempt('second', new Letter(), '{BOB}');""") == [error, "none", "none"]
+    assert shop.recipients == [ANN, BOB]
 
 
 @pytest.mark.parametrize("mode", ["enforce", "observe"])

@@ -76,7 +76,7 @@ final class Plan
     /**
      * Such recipients would get marketing mail after opting out, or another person's link.
      *
-     * @param \Closure(): bool $isMarketing
+     * @param \Closure(): ?bool $isMarketing
      */
     public function refuseUncheckedRecipients(\Closure $isMarketing): void
     {
@@ -87,8 +87,8 @@ final class Plan
         }
     }
 
-    /** Whether the mail has the placeholder, or its header or a rule names a marketing stream. */
-    public function isKnownAsMarketing(): bool
+    /** Whether the mail has the placeholder, or a stream whose class is marketing or unknown. */
+    public function mayBeMarketing(): bool
     {
         if (!$this->message instanceof Message) {
             return false;
@@ -108,7 +108,7 @@ final class Plan
                 return false;
             }
         }
-        return $this->classes->isMarketing(preg_split('~[/:]~', $target)[0]);
+        return $this->classes->isMarketing(preg_split('~[/:]~', $target)[0]) ?? true;
     }
 
     /** The external ID belongs to the only address in To. */

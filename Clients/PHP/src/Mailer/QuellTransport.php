@@ -111,7 +111,7 @@ final class QuellTransport implements TransportInterface
     {
         try {
             return $this->coverage === Coverage::Marketing
-                ? $this->plan($mail, $to, $origins)->isKnownAsMarketing()
+                ? $this->plan($mail, $to, $origins)->mayBeMarketing()
                 : $this->coverage !== Coverage::None;
         } catch (\Throwable $error) {
             $this->settings->warn("cannot tell whether $origins[0] is marketing mail", $error);

@@ -21,23 +21,17 @@ final class StreamClasses
     ) {
     }
 
-    /** If no node returns the class, the last known one applies, or else false with a warning. */
-    public function isMarketing(string $stream): bool
+    /** If no node returns the class, the last known one applies. Null if there is none. */
+    public function isMarketing(string $stream): ?bool
     {
         if (isset($this->isMarketing[$stream]) || $this->settings->failsOpen($stream)) {
             return $this->isMarketing[$stream] ?? false;
         }
         try {
             $this->isMarketing[$stream] = $this->lookUp($stream);
-        } catch (\Throwable $error) {
-            if (($known = $this->exchange($stream)) !== null) {
-                return $known;
-            }
-            if (!$error instanceof Unavailable) {
-                throw $error;
-            }
-            $this->settings->warn("cannot tell whether $stream is a marketing stream", $error);
-            return false;
+        } catch (\Throwable) {
+            // The request for the real recipients reports the failure.
+            return $this->exchange($stream) ?? ($stream === 'transactional' ? false : null);
         }
         $this->exchange($stream, $this->isMarketing[$stream]);
         return $this->isMarketing[$stream];
