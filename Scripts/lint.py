@@ -43,8 +43,8 @@ TOOLS = {
         r"Functions/examples/.*\.ts", [*STRICT_TSC, "Runtime/JavaScriptEngine/quell.d.ts"]),
     "tsc-node": (r"Clients/Node/src/.*\.ts", [
         "tsc", "--strict", "--noImplicitReturns", "--noUnusedLocals", "--noEmit", "--target",
-        "es2022", "--lib", "es2022,dom", "--module", "node16", "--skipDefaultLibCheck",
-        "--typeRoots", os.devnull]),
+        "es2022", "--lib", "es2022,dom", "--module", "node16", "--skipLibCheck", "--types", "node",
+        "--typeRoots", ".build/node-types/node_modules/@types"]),
     "eslint-ts": (r".*(?<!\.d)\.ts", [str(ROOT / "Scripts" / "eslint-ts.sh")]),
     "rubocop": (r".*\.(rb|gemspec)", [
         "rubocop", "--config", "Clients/Ruby/.rubocop.yml", "--cache", "false", "--format",

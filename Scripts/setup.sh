@@ -242,10 +242,27 @@ unpack_exim() {
     did_install=yes
 }
 
+# Node's types are in Debian's `nodejs`, which another vendor's package of that name may replace.
+unpack_node_types() {
+    local folder=.build/node-types release=trixie
+    is_wanted lint || is_wanted senders || return 0
+    [[ ! -e $folder/node_modules ]] || return 0
+    if [[ $system == debian-12 ]]; then release=bookworm; fi
+    echo "setup: unpacking @types/node into $folder"
+    rm -rf $folder
+    mkdir -p $folder
+    (cd $folder && apt-get download -qq -o APT::Sandbox::User="$(id -un)" nodejs/$release \
+        </dev/null) || fail "cannot download nodejs; run \`apt-get update\` as root, then repeat"
+    dpkg-deb --extract $folder/*.deb $folder
+    mv $folder/usr/share/nodejs $folder/node_modules
+    did_install=yes
+}
+
 case $system in
 debian-12 | debian-13)
     install_on_debian
     unpack_exim
+    unpack_node_types
     ;;
 *) check_other_system ;;
 esac

@@ -120,8 +120,8 @@ def newsletter_rows(session: Session) -> list[Row]:
 
 def mailer_rows(session: Session) -> list[Row]:
     """mailers: the same message through Nodemailer, Action Mailer and Symfony Mailer."""
-    run([tool("tsc"), "--project", ROOT / "Clients/Node", "--outDir", session.dir / "built-client"],
-        300)
+    run([tool("tsc"), "--project", ROOT / "Clients/Node", "--outDir", session.dir / "built-client",
+         "--typeRoots", ROOT / ".build/node-types/node_modules/@types"], 300)
     commands = {
         "Nodemailer": [tool("node"), PROGRAMS / "nodemailer.cjs"],
         "Action Mailer": [tool("ruby"), "-I", ROOT / "Clients/Ruby/lib", PROGRAMS / "rails.rb"],

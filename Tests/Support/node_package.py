@@ -14,6 +14,7 @@ from cluster import DEADLINE, ROOT
 from once import built_once
 
 NODEMAILER = Path("/usr/share/nodejs/nodemailer")
+NODE_TYPES = ROOT / ".build" / "node-types" / "node_modules"
 ENV = {"PATH": os.environ["PATH"]}
 NEWS = {"stream": "marketing", "topic": "news"}
 
@@ -41,6 +42,7 @@ def pack_and_install(top: Path) -> None:
     source, project = top / "source", top / "project"
     shutil.copytree(ROOT / "Clients" / "Node", source,
                     ignore=shutil.ignore_patterns("dist", "node_modules", "*.tgz"))
+    (source / "node_modules").symlink_to(NODE_TYPES)
     npm = ("npm", "--offline", "--no-audit", "--no-fund", "--no-update-notifier")
     execute(source, *npm, "pack", HOME=str(top))
     project.mkdir()

@@ -4,7 +4,7 @@
 // connects over a long line. Here every connection keeps running until one is ready (RFC 8305).
 
 import { ADDRCONFIG, lookup, type LookupAddress } from "node:dns";
-import type { Socket } from "node:http";
+import type { Socket } from "node:net";
 
 /** @internal How long to wait for one address before also trying the next. */
 export const DIAL_MILLIS = 250;

@@ -3,10 +3,11 @@
 import { Buffer } from "node:buffer";
 import * as http from "node:http";
 import * as https from "node:https";
-import { createSecureContext } from "node:tls";
+import type { Socket } from "node:net";
+import { createSecureContext, type SecureContextOptions } from "node:tls";
 
 import { isRecord } from "./arguments";
-import { DIAL_MILLIS, Dialer } from "./dialing";
+import { type Dial, DIAL_MILLIS, Dialer } from "./dialing";
 import { Failure } from "./errors";
 import { closeIdle, Pool } from "./pool";
 
@@ -66,10 +67,10 @@ export class Endpoint {
   readonly pool: Pool;
   readonly #base: string;
   readonly #key: string;
-  readonly #protocol: typeof https;
+  readonly #protocol: typeof http | typeof https;
   readonly #tls: object;
   readonly #running = new Set<Attempt>();
-  readonly #used = new WeakSet<http.Socket>();
+  readonly #used = new WeakSet<Socket>();
   #restsUntil = 0;
 
   constructor(address: string, key: string, tls?: TlsOptions) {
@@ -83,7 +84,8 @@ export class Endpoint {
     this.#key = key;
     this.#protocol = isSecure ? https : http;
     // Building the context now reports an unreadable key at once, and not as `unknown` later.
-    this.#tls = tls ? { secureContext: createSecureContext(tls), servername: tls.servername } : {};
+    const secureContext = tls && createSecureContext(tls as SecureContextOptions);
+    this.#tls = tls ? { secureContext, servername: tls.servername } : {};
     this.pool = new Pool(this.#protocol.Agent, new Dialer(isSecure ? "secureConnect" : "connect"));
   }
 
@@ -127,7 +129,7 @@ export class Endpoint {
     const headers: Record<string, string> =
       { ...request.headers, Authorization: `Bearer ${this.#key}` };
     if (body !== undefined) headers["Content-Type"] = "application/json";
-    const options: http.RequestOptions = {
+    const options: http.RequestOptions & { dial: Dial } = {
       ...this.#tls, method, headers, signal, agent: attempt?.agent ?? this.pool.newAgent(false),
       dial: { signal, staggerMillis: attempt?.dialMillis ?? DIAL_MILLIS },
     };
@@ -135,7 +137,7 @@ export class Endpoint {
     while (!reply) {
       reply = await new Promise<http.IncomingMessage | undefined>((resolve, reject) => {
         const sent = this.#protocol.request(this.#base + request.path, options, resolve);
-        sent.on("error", (error) => {
+        sent.on("error", (error: NodeJS.ErrnoException) => {
           // The node closed a pooled connection, or has restarted.
           const wasClosed = sent.reusedSocket && ["ECONNRESET", "EPIPE"].includes(error.code ?? "");
           if (!attempt || !wasClosed || signal.aborted) return reject(error);

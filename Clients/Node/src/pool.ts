@@ -4,10 +4,10 @@
 // about the next. A new connection starts in a pool of its own, which replaces the old pool if it
 // gets a decision. In an outage, the old connections therefore stay, and cost no handshakes.
 
-import type { Agent, Lookup } from "node:http";
-import { isIP } from "node:net";
+import type { Agent } from "node:http";
+import { isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from "node:net";
 
-import type { Dialer } from "./dialing";
+import type { Dial, Dialer } from "./dialing";
 
 /** A node closes a connection after 30 s of silence, so the client closes it first. */
 const IDLE_MILLIS = 25_000;
@@ -17,6 +17,14 @@ const CONNECTIONS = 32;
 const RENEWAL_MILLIS = 1000;
 /** How long an outage is remembered after the last call that failed. */
 const OUTAGE_MILLIS = 5000;
+
+/** Node's types lack this method of an agent, which gets a request's options, also `dial`. */
+interface Connector {
+  createConnection(
+    options: TcpNetConnectOpts & { host: string; dial: Dial },
+    done?: (error: Error | null, socket?: Socket) => void,
+  ): Socket | undefined;
+}
 
 /** @internal */
 export class Pool {
@@ -48,11 +56,12 @@ export class Pool {
   newAgent(keepAlive = true): Agent {
     const agent = new this.agentClass(
       keepAlive ? { keepAlive, maxSockets: CONNECTIONS, timeout: IDLE_MILLIS } : {});
-    const connect = agent.createConnection.bind(agent);
-    agent.createConnection = (options, done) => {
+    const connector = agent as unknown as Connector;
+    const connect = connector.createConnection.bind(agent);
+    connector.createConnection = (options, done) => {
       if (isIP(options.host)) return connect(options);
       this.dialer.dial(options.host, options.dial, ({ address, family }) => {
-        const lookup: Lookup = (_name, _options, found) =>
+        const lookup: LookupFunction = (_name, _options, found) =>
           queueMicrotask(() => found(null, address, family));
         return connect({ ...options, lookup, autoSelectFamily: false })!;
       }).then((socket) => done?.(null, socket), done);
@@ -97,5 +106,5 @@ export class Pool {
 
 /** @internal */
 export function closeIdle(agent: Agent): void {
-  for (const socket of Object.values(agent.freeSockets).flat()) socket.destroy();
+  for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
 }

@@ -15,7 +15,7 @@ from api import Api
 from certificates import Authority
 from cluster import ROOT, Cluster, Node, address
 from configured import Configured
-from node_package import Project, documented, execute, installed, needs_node
+from node_package import NODE_TYPES, Project, documented, execute, installed, needs_node
 from pretender import SILENCE, Asked, Last, Pretender, reply, results
 from sending import CountingProxy
 
@@ -43,7 +43,7 @@ def test_import_and_require_give_the_same_classes(project: Project) -> None:
 
 
 def test_install_from_a_git_url(tmp_path: Path) -> None:
-    """npm builds the package with TypeScript, which a registry on loopback serves."""
+    """npm builds the package with TypeScript and Node's types, from a registry on loopback."""
     outer, inner = (json.loads((folder / "package.json").read_text())
                     for folder in (ROOT, ROOT / "Clients" / "Node"))
     assert {key for key in outer | inner if outer.get(key) != inner.get(key)} == {
@@ -55,17 +55,21 @@ def test_install_from_a_git_url(tmp_path: Path) -> None:
     for words in (["init"], ["add", "."], ["commit", "-m", "Add the client"]):
         execute(clone, "git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words)
     compiler = Path(shutil.which("tsc")).resolve().parents[1]
-    manifest = json.loads((compiler / "package.json").read_text())
-    with tarfile.open(tmp_path / "typescript.tar", "w", dereference=True) as archive:
-        for pattern in ("package.json", "bin", "lib/*tsc.js", "lib/lib*.d.ts"):
-            for file in compiler.glob(pattern):
-                archive.add(file, "package" / file.relative_to(compiler))
+    packages = {
+        "typescript": (compiler, ["package.json", "bin", "lib/*tsc.js", "lib/lib*.d.ts"]),
+        "@types%2fnode": (NODE_TYPES / "@types" / "node", ["*"])}
+    for name, (folder, patterns) in packages.items():
+        with tarfile.open(tmp_path / f"{name}.tgz", "w", dereference=True) as archive:
+            for file in (one for pattern in patterns for one in folder.glob(pattern)):
+                archive.add(file, "package" / file.relative_to(folder))
 
     def serve(asked: Asked) -> bytes:
-        if asked.path != "/typescript":
-            return reply((tmp_path / "typescript.tar").read_bytes())
-        release = manifest | {"dist": {"tarball": f"{registry.url}/typescript.tgz"}}
-        return reply({"name": "typescript", "versions": {manifest["version"]: release}})
+        name = asked.path[1:]
+        if name not in packages:
+            return reply((tmp_path / name).read_bytes())
+        manifest = json.loads((packages[name][0] / "package.json").read_text())
+        release = manifest | {"dependencies": {}, "dist": {"tarball": f"{registry.url}/{name}.tgz"}}
+        return reply({"name": manifest["name"], "versions": {manifest["version"]: release}})
     project.mkdir()
     (project / "package.json").write_text("{}")
     with Pretender(serve) as registry:

@@ -267,7 +267,7 @@ function withLink(content: unknown, url: string): unknown {
   if (typeof inner !== "string" || !/^(base64(url)?|hex)$/i.test(String(encoding))) {
     return { ...content, content: withLink(inner, url) };
   }
-  const decoded = Buffer.from(inner, String(encoding));
+  const decoded = Buffer.from(inner, encoding as BufferEncoding);
   return { ...content, content: withLink(decoded, url), encoding: undefined };
 }
 
