@@ -8,7 +8,7 @@ import socket
 FIRST_PORT, LAST_PORT, RANGE_PORTS = 15_000, 32_000, 1_000
 # The nodes of a sample in Tests/Released still connect to the ports on which they were written.
 # If a second copy of that sample listened there, both copies would refuse writes as clones.
-SAMPLE_BASES = (18_000, 18_100, 21_000, 26_000, 26_300, 28_000, 29_000)
+SAMPLE_BASES = (18_000, 18_100, 21_000, 21_900, 22_900, 26_000, 26_300, 28_000, 29_000, 29_600)
 SAMPLE_PORTS = {base + offset for base in SAMPLE_BASES for offset in range(30)}
 CLAIMS = []
 # The blocks of ten ports in this process's ranges, the one used longest ago first.

@@ -1,6 +1,7 @@
 """Opens the data directories that released versions wrote."""
 
 import json
+import re
 import subprocess
 from contextlib import contextmanager
 
@@ -16,21 +17,21 @@ SAMPLES = ROOT / "Tests" / "Released"
 NAMES = sorted(archive.name.removesuffix(".tar.gz") for archive in SAMPLES.glob("*.tar.gz"))
 # A sample with JavaScript makes each node compile the engine, for which a node allows 60 seconds.
 START_SECONDS = 120
-# The code that a sample's nodes compiled at their first start, by commit and path.
+# The code that a sample's nodes compiled at their first start, by admin key and path.
 COMPILED = {}
 
 
 def since(first_format):
     """The names of the samples from this format on. From format 4 on, they contain scripts."""
-    formats = {name: int(name.partition("format")[2]) for name in NAMES}
+    formats = {name: int(re.search(r"format(\d+)", name)[1]) for name in NAMES}
     return [pytest.param(name, marks=[needs_engine] if number >= 4 else [])
             for name, number in formats.items() if number >= first_format]
 
 
-def described(directory, told):
-    """A cluster.json for unpacked directories: three voters on free ports."""
+def described(directory, told, flags=()):
+    """A cluster.json for unpacked directories: their voters on free ports."""
     base = free_block(3)
-    ports = {f"n{n}": base + 10 * (n - 1) for n in (1, 2, 3)}
+    ports = {data.name: base + 10 * at for at, data in enumerate(sorted(directory.glob("n[123]")))}
     nodes = []
     for name, port in ports.items():
         peers = ",".join(f"127.0.0.1:{other + 3}" for other in ports.values() if other != port)
@@ -41,9 +42,10 @@ def described(directory, told):
             "policy": f"127.0.0.1:{port + 4}", "socketmap": f"127.0.0.1:{port + 5}",
             "command": [
                 str(BINARY), "serve", "--name", name, "--zone", "z" + name[1:],
-                "--data", str(directory / name), "--base-port", str(port), "--join", peers,
+                "--data", str(directory / name), "--base-port", str(port),
+                *(["--join", peers] if peers else []),
                 "--cluster-key", str(directory / "keys" / "cluster.key"),
-                "--functions", "wasm", "--worker-threads", "2"]})
+                "--functions", "wasm", "--worker-threads", "2", *flags]})
     keys = {key: told[key] for key in ("tenant", "api_key", "admin_key")}
     (directory / "cluster.json").write_text(json.dumps({**keys, "nodes": nodes}))
     return base
@@ -58,13 +60,22 @@ def unpack(name, directory):
     return json.loads((SAMPLES / f"{name}.json").read_text())
 
 
+def in_place(name, directory):
+    """As `unpack`, but each data directory passes for the one that its node wrote."""
+    told = unpack(name, directory)
+    for state in directory.glob("*/state.mdb"):
+        forget_birth(state.parent)
+    return told
+
+
 @contextmanager
-def running(directory, told, env=None):
-    """The three nodes of a sample."""
-    cluster = Cluster(directory, base=described(directory, told), nodes=3)
+def running(directory, told, env=None, flags=()):
+    """The voters of a sample."""
+    cluster = Cluster(directory, base=described(directory, told, flags), nodes=3)
     cluster.read()
-    compiled = COMPILED.setdefault(told["commit"], {})
+    compiled = COMPILED.setdefault(told["admin_key"], {})
     for path, code in compiled.items():
+        (directory / path).parent.mkdir(0o700, exist_ok=True)
         (directory / path).write_bytes(code)
     try:
         start(cluster, env)
@@ -76,12 +87,10 @@ def running(directory, told, env=None):
 
 
 @contextmanager
-def upgraded(name, directory):
+def upgraded(name, directory, *flags):
     """A sample as after an upgrade in place: its ready nodes, its other files, its answers."""
-    told = unpack(name, directory)
-    for node_name in ("n1", "n2", "n3"):
-        forget_birth(directory / node_name)
-    with running(directory, told) as cluster:
+    told = in_place(name, directory)
+    with running(directory, told, flags=flags) as cluster:
         for node in cluster.nodes:
             node.wait_ready()
         yield cluster, directory / "extra", told

@@ -15,6 +15,7 @@ from cluster import address, eventually, quell
 from ledgers import DAY, edit, events, flipped, lift, retention, seal
 from personal_data import history, known, report, rows
 from planted import linked, repair, repair_at, sealed
+from samples import upgraded
 
 TABLES = (b"history", b"evidence")
 
@@ -108,11 +109,18 @@ def test_three_disks_replaced_in_turn(three, tmp_path):
     assert "findings: 0" in seal(three, tmp_path / "ledger")
 
 
-def test_repair_restores_whole_since_unless_rows_are_lost(fresh):
+@pytest.fixture
+def with_gap(tmp_path):
+    """Three voters of format 6, which lists no gaps. The third has missed writes."""
+    with upgraded("unfinalized/format6-gap", tmp_path, "--repair-interval", "0") as sample:
+        yield sample
+
+
+def test_repair_restores_whole_since_unless_rows_are_lost(with_gap):
     """After a rolling restart, no node has seen every write, but together they have every row."""
-    cluster = fresh("--repair-interval", "0", nodes=3, release=6)
+    cluster, _, told = with_gap
     first, second, third = cluster.nodes
-    reader = address()
+    reader = told["resubscribed"]
 
     def whole_since():
         return [report(node, reader)["whole_since"] for node in cluster.nodes]
@@ -126,11 +134,8 @@ def test_repair_restores_whole_since_unless_rows_are_lost(fresh):
         return quell("audit", "--sent", "-", "--stream", "marketing", "--strict", "--cluster",
                      cluster.file, stdin=f"address,sent\n{address()},{sent}\n").returncode
 
-    restart_and_miss_writes(third, first)
-    assert b"history_floor" not in (third.data / "state.mdb").read_bytes(), "it needs format 7"
-    stop(first, second)
-    start(cluster, first, second)
     cluster.finalize()
+    assert whole_since()[2] > max(whole_since()[:2])
     assert repair_at(cluster, third)[0] == 0
     eventually(lambda: whole_since()[2] <= max(whole_since()[:2]), "a peer's time")
     before, sent = whole_since(), int(time.time() * 1_000)

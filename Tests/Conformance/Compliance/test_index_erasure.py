@@ -14,7 +14,7 @@ from imports import post
 from joining import joiner
 from member import Member, field
 from planted import sealed
-from releases import become
+from samples import in_place, running
 from statements import said
 
 LISTED_MILLIS = 1_580_702_706_000
@@ -46,32 +46,28 @@ def test_past_writes_and_imported_dates_leave_the_index(fresh):
     assert Api(new).marks(other)[0]["ref"] == "o" and Api(new).decision(gone) == "deny"
 
 
-@pytest.mark.parametrize(("erasures_since", "left"), [(0, 3), (1, 1)])
-def test_an_interrupted_sweep_goes_on(fresh, erasures_since, left):
-    """A sweep that is past a recipient's writes reads them again only for a later erasure."""
-    one, gone = fresh(release=3), address()  # Nothing is swept before finalize.
-    node, api = one.node, Api(one.node)
-    api.suppress(gone)
-    (key,) = eventually(lambda: table(node, b"marks"), "the record in the state")
-    for _ in range(2):
-        api.suppress(gone)
-    api.suppress(gone, stream="*", topic="*", reason="erasure")
-    eventually(lambda: b"erasures" in table(node, b"meta"), "the erasure in the state")
-    node.stop()
-    # An opt-out that shares a checkpoint with the erasure raises the counter too.
-    erasures = table(node, b"meta")[b"erasures"][:8]
-    position = struct.pack(">Q", int.from_bytes(erasures, "big") - erasures_since)
-    position += max(table(node, b"index"))
-    with lmdb.open(str(node.data / "state.mdb"), subdir=False, max_dbs=64) as state:
-        with state.begin(db=state.open_db(b"meta", create=False), write=True) as writing:
-            writing.put(b"erasures_sweep", sealed(b"erasures_sweep", position))
-    become(node)
-    node.wait_ready()
-    one.finalize()
-    eventually(lambda: table(node, b"meta").get(b"erasures_swept", b"")[:8] == erasures,
-               "the sweep's end")
-    assert sum(key in value for value in table(node, b"index").values()) == left
-    assert b"erasures_sweep" not in table(node, b"meta")
+@pytest.mark.parametrize(("erasures_since", "left"), [(None, 1), (0, 3), (1, 1)])
+def test_an_interrupted_sweep_goes_on(tmp_path, erasures_since, left):
+    """A sweep that is past a recipient's writes reads them again only for a later erasure.
+
+    Format 3 had no sweep, so the sample's index still holds all three opt-outs.
+    """
+    told = in_place("unfinalized/format3", tmp_path)
+    key = bytes.fromhex(told["erased_record"])
+    with lmdb.open(str(tmp_path / "n1/state.mdb"), subdir=False, max_dbs=64) as state:
+        meta, index = (state.open_db(name, create=False) for name in (b"meta", b"index"))
+        with state.begin(db=meta, write=True) as writing:
+            erasures = writing.get(b"erasures")[:8]
+            if erasures_since is not None:
+                position = struct.pack(">Q", int.from_bytes(erasures, "big") - erasures_since)
+                position += max(writing.cursor(index).iternext(values=False))
+                writing.put(b"erasures_sweep", sealed(b"erasures_sweep", position))
+    with running(tmp_path, told) as one:
+        one.finalize()
+        eventually(lambda: table(one.node, b"meta").get(b"erasures_swept", b"")[:8] == erasures,
+                   "the sweep's end")
+        assert sum(key in value for value in table(one.node, b"index").values()) == left
+        assert b"erasures_sweep" not in table(one.node, b"meta")
 
 
 def test_an_untrusted_order_erases_no_tenant(fresh):

@@ -15,6 +15,7 @@ from feeds import changes, feed
 from forwarders import SECRET, Receiver, program
 from purging import purge_everywhere, tenant_id
 from quell_client import Client
+from samples import upgraded
 
 PATH = "/v1/changes/all"
 NUMBERS = itertools.count()
@@ -198,17 +199,13 @@ def test_a_tenant_without_settings_blocks_no_other(fresh: Callable[..., Cluster]
     assert set(named(poll(cluster.node, key, "")[0])) == wanted
 
 
-def test_records_from_before_the_upgrade(fresh: Callable[..., Cluster]) -> None:
+def test_records_from_before_the_upgrade(tmp_path: Path) -> None:
     """The index begins with format 7, so the earlier changes come as current records."""
-    cluster = fresh(release=6)
-    customer = Customer(cluster)
-    earlier = customer.suppress()
-    cluster.settle()
-    cluster.stop()
-    cluster.start().finalize()
-    customer.api.node = cluster.node
-    key = feed_key(cluster)
-    entries, end = poll(cluster.node, key, "")
-    assert set(named(entries)) == {earlier}
-    later = customer.suppress()
-    assert named(poll(cluster.node, key, end)[0]) == [later]
+    with upgraded("unfinalized/format4", tmp_path) as (cluster, _, told):
+        cluster.finalize()
+        earlier = Api(cluster.node).ok("POST", "/v1/people", {"addresses": told["opted_out"]})
+        customer, key = Customer(cluster), feed_key(cluster)
+        entries, end = poll(cluster.node, key, "")
+        assert set(named(entries)) == {("demo", person) for person in earlier["people"]}
+        later = customer.suppress()
+        assert named(poll(cluster.node, key, end)[0]) == [later]

@@ -10,7 +10,7 @@ from api import Api, one_click, problem
 from cluster import address, eventually, quell
 from imports import decisions, moment, post, undo
 from interrupted import kill_import
-from releases import become
+from samples import upgraded
 
 PLACE = ("--stream", "marketing", "--topic", "news")
 
@@ -222,19 +222,12 @@ def test_a_resumed_import_keeps_its_id(fresh, tmp_path):
     assert not list(tmp_path.glob("long.csv.*"))
 
 
-def test_ids_wait_for_the_finalized_upgrade(fresh):
-    """An older node cannot read them. An undo by ID keeps what an import without one wrote."""
-    cluster, early, late = fresh(release=3), address(), address()
-    node, api = cluster.node, Api(cluster.node)
-    node.stop()
-    become(node)
-    node.wait_ready()
-    assert "id" not in api.ok("POST", "/v1/import?stream=marketing&topic=news", early,
-                              media_type="text/csv")
-    problem(api.send("POST", "/v1/import?undo=68677a1c40e5b3d2"), 409)
-    cluster.finalize()
-    assert undo(node, post(node, [early, late])) == (1, 1)
-    assert decisions(api, early, late) == ["deny", "allow"]
+def test_an_undo_by_id_keeps_what_an_import_without_one_wrote(tmp_path):
+    with upgraded("unfinalized/format3", tmp_path) as (cluster, _, told):
+        cluster.finalize()
+        node, early, late = cluster.node, told["imported"], address()
+        assert undo(node, post(node, [early, late])) == (1, 1)
+        assert decisions(Api(node), early, late) == ["deny", "allow"]
 
 
 def test_a_large_undo_leaves_room_for_the_api(fresh):

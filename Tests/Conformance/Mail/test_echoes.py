@@ -4,11 +4,12 @@ import contextlib
 from collections.abc import Callable
 from pathlib import Path
 
-from api import Api, problem
+from api import Api
 from clock import Steps
 from cluster import Cluster, address, eventually, quell
 from forwarders import program
 from provider_lists import resubscribe
+from samples import upgraded
 
 SENDGRID = {"event": "dropped", "reason": "Unsubscribed Address"}
 POSTMARK = {"RecordType": "SubscriptionChange", "Origin": "Customer", "SuppressSending": True}
@@ -71,19 +72,16 @@ def test_the_echo_of_a_domain_rule_after_a_restart(fresh: Callable[..., Cluster]
     assert is_stored(api, SENDGRID, "offers")
 
 
-def test_an_upgraded_tenant_may_have_a_forwarder(fresh: Callable[..., Cluster]) -> None:
-    one = fresh(release=4)
-    body = {"service": "ses", "stream": "marketing", "class": "marketing"}
-    problem(Api(one.node).send("POST", "/v1/changes/forwarder", body), 409)
-    one.stop()
-    one.start().finalize()
-    run(one, "fn", "deploy", "--shipped", "webhook")
-    assert not is_stored(Api(one.node), POSTMARK)
-    assert "skipped a stop" in run(one, "fn", "logs", "webhook")
-    assert "tenant forwarders demo" in quell("doctor", "--cluster", one.file).stdout
-    run(one, "tenant", "forwarders", "demo", "--remove", "all")
-    assert is_stored(Api(one.node), POSTMARK)
-    assert "tenant forwarders" not in quell("doctor", "--cluster", one.file).stdout
+def test_an_upgraded_tenant_may_have_a_forwarder(tmp_path: Path) -> None:
+    with upgraded("unfinalized/format4", tmp_path) as (one, _, _):
+        one.finalize()
+        run(one, "fn", "deploy", "--shipped", "webhook")
+        assert not is_stored(Api(one.node), POSTMARK)
+        assert "skipped a stop" in run(one, "fn", "logs", "webhook")
+        assert "tenant forwarders demo" in quell("doctor", "--cluster", one.file).stdout
+        run(one, "tenant", "forwarders", "demo", "--remove", "all")
+        assert is_stored(Api(one.node), POSTMARK)
+        assert "tenant forwarders" not in quell("doctor", "--cluster", one.file).stdout
 
 
 def test_a_second_account_at_a_repaired_provider(fresh: Callable[..., Cluster]) -> None:

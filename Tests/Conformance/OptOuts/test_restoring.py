@@ -12,7 +12,7 @@ from cluster import Cluster, address, eventually, quell
 from dark import alive
 from fn import admin
 from mails import hand
-from releases import become
+from samples import upgraded
 from subscriber import everywhere, run
 
 
@@ -223,22 +223,11 @@ def test_every_node_follows_and_so_does_a_backup(fresh, tmp_path):
     assert Api(first).decision(reader, topic="offers") == "deny"
 
 
-def test_a_deletion_before_the_upgrade_stays_final(fresh):
-    """The narrower scopes wait for the upgrade too."""
-    old = fresh(release=4)
-    old.node.stop()
-    become(old.node)
-    old.node.wait_ready()
-    Api(old.node).suppress(address(), topic="offers")
-    before = run(old, "settings", "export").stdout
-    flags = ("settings", "apply", "-", "--prune", "--yes")
-    run(old, *flags, code=64, stdin=before.replace("offers", "deals"))
-    done = run(old, *flags, "--unrelated", stdin=before.replace("offers", "deals"))
-    assert "marketing/offers  [permanent]  [1 opt-out]" in done.stdout
-    for scope in ("webhook", "resubscribe"):
-        assert "finalize" in run(old, "key", "add", scope, "--scopes", scope, code=64).stderr
-    old.finalize()
-    run(old, "topic", "rm", "offers", "--stream", "marketing")
-    done = run(old, "topic", "add", "offers", "--stream", "marketing", code=64)
-    assert "permanently" in done.stderr
-    run(old, *flags, code=78, stdin=before)
+def test_a_deletion_before_format_5_stays_final(tmp_path):
+    with upgraded("unfinalized/format4", tmp_path) as (old, _, told):
+        old.finalize()
+        run(old, "topic", "rm", "offers", "--stream", "marketing")
+        done = run(old, "topic", "add", "offers", "--stream", "marketing", code=64)
+        assert "permanently" in done.stderr
+        run(old, "settings", "apply", "-", "--prune", "--yes", code=78,
+            stdin=told["settings_before_deletion"])

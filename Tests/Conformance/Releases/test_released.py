@@ -12,8 +12,12 @@ import pytest
 import ports
 from api import Api, call, one_click, visit
 from clock import clock_at
-from cluster import address, eventually
-from samples import NAMES, SAMPLES, accept, exported, forget_birth, running, since, start, unpack
+from cluster import Cluster, address, eventually
+from dark import alive
+from joining import joiner
+from samples import (
+    SAMPLES, accept, described, exported, forget_birth, in_place, running, since, start, unpack,
+    upgraded)
 
 # The time and method of each sample's consents, by commit. Release 0.1.0 stored no time.
 CONSENTS = {
@@ -31,11 +35,17 @@ CONSENTS = {
                 ("2027-01-03T06:36:42.980Z", "settings page")],
     "4fac0d12": [("2027-01-04T13:16:21.104Z", "double-opt-in"),
                  ("2027-01-04T13:16:45.409Z", "settings page")],
+    "47a15c22": [("2027-01-05T11:54:11.472Z", "double-opt-in"),
+                 ("2027-01-05T11:54:31.177Z", "settings page")],
 }
+# Each of these continues the sample of an earlier commit.
+KILLED = {"0.9.0-format2-killed": "7c32178", "0.9.0-format3-killed": "e8ccb23",
+          "0.9.0-format8-killed": "4fac0d12"}
 # The records of tenants that the sample's export does not cover, as that release counted them.
-OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3, "1e75f19": 4, "4fac0d12": 4}
-# 2027-01-05: every sample has been written, and none of their pauses has ended.
-SAMPLE_DAY = 1_799_107_200
+OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3, "1e75f19": 4, "4fac0d12": 4,
+                 "47a15c22": 4}
+# 2027-01-06: every sample has been written, and none of their pauses has ended.
+SAMPLE_DAY = 1_799_193_600
 
 
 @pytest.fixture
@@ -47,7 +57,9 @@ def clock(tmp_path):
 @pytest.fixture(params=since(1))
 def sample(request, tmp_path):
     """An unpacked sample: its directory, and what its nodes must answer."""
-    return tmp_path, unpack(request.param, tmp_path)
+    told = unpack(request.param, tmp_path)
+    return tmp_path, told | {"commit": KILLED.get(request.param, told["commit"]),
+                             "is_killed": request.param in KILLED}
 
 
 def consents(api, told):
@@ -63,6 +75,8 @@ def test_what_a_release_wrote_is_there(sample, clock):
     allowed before `quell recover accept`; whoever was denied is."""
     directory, told = sample
     with running(directory, told, clock) as cluster:
+        if told["is_killed"]:
+            cluster.settle()
         for node in cluster.nodes:
             answers(node, told)
         assert len(cluster.digests()) == 1
@@ -139,10 +153,60 @@ def test_finalize_moves_its_log_and_loses_nothing(sample, clock):
             assert len(rows) == len(told["marks"]) + len(readers)
 
 
-@pytest.mark.parametrize("name", NAMES)
-def test_no_test_gets_a_port_that_a_sample_remembers(name, monkeypatch):
-    archive = gzip.decompress((SAMPLES / f"{name}.tar.gz").read_bytes())
-    remembered = {int(port) for port in re.findall(rb"127\.0\.0\.1:(\d{5})", archive)}
+@pytest.mark.parametrize("name", [one for one in since(1) if one.values[0] in KILLED])
+def test_each_killed_voter_gets_every_acknowledged_opt_out(name, tmp_path, clock):
+    """A voter that runs alone can deny only what its own disk holds."""
+    told = in_place(name, tmp_path)
+    clicked = list(told["checks"][-1]["decisions"])
+    cluster = Cluster(tmp_path, base=described(tmp_path, told), nodes=3)
+    cluster.read()
+
+    def denied_by_each_alone():
+        counts = []
+        for node in cluster.nodes:
+            alive(node, clock)
+            found = [result["decision"] for result in Api(node).check_many(clicked)]
+            assert "allow" not in found, node.name
+            counts.append(found.count("deny"))
+            node.kill()
+        return counts
+
+    try:
+        assert denied_by_each_alone() == [40, 40, 20]
+        for step in (cluster.settle, cluster.finalize):
+            start(cluster, clock)
+            for node in cluster.nodes:
+                eventually(lambda node=node: denies(node, clicked), f"{node.name} denies all")
+            step()
+            for node in cluster.nodes:
+                node.kill()
+            assert denied_by_each_alone() == [40, 40, 40]
+    finally:
+        cluster.stop()
+
+
+def test_a_cache_node_of_format_5_starts_and_gets_an_outbox(tmp_path):
+    with upgraded("unfinalized/format5-cache", tmp_path) as (cluster, _, told):
+        cache = joiner(cluster, "c1", "z1", cluster.node.entry["peer"],
+                       flags=[("--storage-mode", "cache")])
+        api = Api(cache)
+        assert (api.decision(told["opted_out"]), api.decision(told["allowed"])) == ("deny", "allow")
+        cluster.finalize()
+        eventually(lambda: cache.status()["format"]["disk"] >= 9, "the cache node's format")
+        token = api.token(told["allowed"])
+        cluster.node.stop()
+        assert one_click(cache, token).status == 503
+        cache.kill()
+        cluster.node.run()
+        assert Api(cluster.node).decision(told["allowed"]) == "allow"
+        cache.run()
+        eventually(lambda: Api(cluster.node).decision(told["allowed"]) == "deny", "the click")
+
+
+def test_no_test_gets_a_port_that_a_sample_remembers(monkeypatch):
+    remembered = {
+        int(port) for archive in SAMPLES.rglob("*.tar.gz")
+        for port in re.findall(rb"127\.0\.0\.1:(\d{5})", gzip.decompress(archive.read_bytes()))}
     assert remembered
     # Another process may own these ports, so they are not probed.
     monkeypatch.setattr(ports, "free_port", lambda port: True)

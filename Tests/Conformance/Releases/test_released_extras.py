@@ -7,12 +7,13 @@ import pytest
 
 from api import Api, visit
 from backups import restored
-from cluster import Cluster, call, eventually, quell
+from cluster import Cluster, address, call, eventually, quell
 from dark import alive
 from feeds import changes
 from fn import deploy, fn
 from joining import joiner
 from samples import accept, described, exported, since, unpack, upgraded
+from site_nodes import as_site, site_port
 
 
 @pytest.fixture(scope="module", params=since(3))
@@ -40,7 +41,8 @@ def test_the_ledger_agrees_with_the_history_and_can_be_continued(sample):
 def test_the_feed_continues_at_the_cursor(sample):
     cluster, _, told = sample
     feed = told["feed"]
-    expected = Api(cluster.node).ok("POST", "/v1/people", {"addresses": feed["then"]})["people"]
+    later = feed["then"] + told["not_in_backups"]
+    expected = Api(cluster.node).ok("POST", "/v1/people", {"addresses": later})["people"]
     found, _ = changes(cluster.node, feed["key"], feed["cursor"])
     assert {change["person"] for change in found} == set(expected)
 
@@ -79,6 +81,33 @@ def test_a_cache_node_delivers_the_outbox_of_its_release(tmp_path, name):
         (extra / told["outbox"]["data"]).rename(tmp_path / "c1")
         joiner(cluster, "c1", "z1", cluster.node.entry["peer"], flags=[("--storage-mode", "cache")])
         eventually(lambda: decisions() == {decision}, "every voter has the click")
+
+
+@pytest.mark.parametrize("name", since(9))
+def test_a_site_delivers_its_outbox_only_with_the_valid_key(tmp_path, name):
+    with upgraded(name, tmp_path, "--site-listen", "127.0.0.1") as (cluster, extra, told):
+        asked, = told["site"]["checks"]
+        (reader, decision), = asked["decisions"].items()
+
+        def decisions():
+            return {Api(node).decision(reader, asked["stream"], asked["topic"])
+                    for node in cluster.nodes}
+
+        (extra / told["site"]["data"]).rename(tmp_path / "s1")
+        site = joiner(cluster, "s1", "z9", *map(site_port, cluster.nodes),
+                      flags=[("--storage-mode", "cache")], run=False)
+        site.run(command=as_site(site.command, extra / told["site"]["revoked"]), wait=False)
+        eventually(lambda: "revoked" in site.log.read_text(), "the refusal")
+        assert not site.is_ready() and site.metric("quell_cache_outbox_entries") == 1
+        check = Api(site).send("GET", f"/v1/check?stream=marketing&address={address()}")
+        assert check.status == 503 and decisions() == {"allow"}, check
+        site.stop()
+
+        site.run(command=as_site(site.command, extra / told["site"]["key"]))
+        eventually(lambda: decisions() == {decision}, "every voter has the click")
+        eventually(lambda: site.metric("quell_cache_outbox_entries") == 0, "an empty outbox")
+        assert Api(site).decision(reader, asked["stream"], asked["topic"]) == decision
+        assert Api(site).decision(address()) == "allow"
 
 
 @pytest.mark.parametrize("name", since(3))
