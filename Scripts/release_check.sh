@@ -6,37 +6,18 @@
 # passed. Delete the folder below to start over.
 
 progress_folder=$PWD/.build/release-check
-# Besides the first and the latest release, one other is built. Advance it with each release.
-rotating_release=0.3.0
-expected_failures=Tests/Released/expected-failures.tsv
 
-# use_release RELEASE: builds it if necessary, and sets `tree` to its checkout.
+# Builds the previous release if necessary, and sets `tree` to its checkout.
 use_release() {
-    tree=$PWD/.build-released/$1-quick
-    part Scripts/released.sh "$1" quick || stop "release $1 does not build"
+    tree=$PWD/.build-released/$previous-quick
+    part Scripts/released.sh "$previous" quick || stop "release $previous does not build"
 }
 
 # released_clients TREE RESULTS: a release's own tests of its clients, against this tree's program.
 released_clients() {
     export QUELL_TEST_BINARY=$PWD/.build/release/quell
     cd "$1" || return
-    mapfile -t files < <(find Tests/Conformance -name 'test_client*.py' -o -name 'test_nodem*.py')
-    black_box "${files[@]}" "$2"
-}
-
-# released_suite TREE PROGRAM [LIST]: only the tests in LIST may fail, and all of those must.
-released_suite() {
-    local suite_tree suite_folders=(Tests/Conformance) suite_filter='' suite_plugin=own_format
-    local -x QUELL_TEST_BINARY QUELL_RELEASED_BINARY PYTHONPATH=$PWD/Tests/Released
-    [[ -d ${1-}/Tests/Conformance && -x ${2-} ]] || stop 'name a checkout and a program'
-    suite_tree=$(realpath "$1")
-    QUELL_TEST_BINARY=$(realpath --no-symlinks "$2")
-    QUELL_RELEASED_BINARY=$suite_tree/.build/release/quell
-    local first=${#sums[@]} runner
-    side_by_side black-box integration
-    alone black-box integration
-    tally_options+=(--no-skips --expected-failures "${3:-$expected_failures}")
-    for runner in "${sums[@]:first}"; do tally_options+=(--expected-in "${runner%%:*}"); done
+    black_box Tests/Conformance/Clients/test_{client*,nodem*,mailers}.py "$2"
 }
 
 # run_files NAME ARGUMENT...: one run of pytest, whose output is shown.
@@ -45,17 +26,15 @@ run_files() {
     finish "$1"
 }
 
-# check_release RELEASE: the upgrade from it, and its own tests against this tree's program.
+# The upgrade from the previous release, and its clients against this tree's program.
 check_release() {
     local tree
-    use_release "$1"
-    QUELL_RELEASED_BINARY=$tree/.build/release/quell run_files "upgrade-$1" \
+    use_release
+    QUELL_RELEASED_BINARY=$tree/.build/release/quell run_files upgrade \
         -m released Tests/Live Tests/Conformance
-    # The part `old-tests` runs all tests of the latest release.
-    [[ $1 != "$latest" && -d $tree/Clients ]] || return 0
-    say "clients of $1"
-    QUELL_TEST_WORKER=$tree/.build-tests/debug/worker start "clients-$1" released_clients "$tree"
-    finish "clients-$1"
+    say "clients of $previous"
+    QUELL_TEST_WORKER=$tree/.build-quick/debug/worker start clients released_clients "$tree"
+    finish clients
 }
 
 slow_tests() {
@@ -87,21 +66,17 @@ run_part() {
         QUELL_LIVE=full run_files packages Tests/Live/test_debian*.py Tests/Live/test_container.py
         ;;
     kubernetes)
-        use_release 0.7.0
+        use_release
         QUELL_RELEASED_BINARY=$tree/.build/release/quell QUELL_LIVE=full \
             run_files kubernetes Tests/Live/test_kubernetes*.py
         ;;
     engine)
-        use_release 0.8.0
+        use_release
         QUELL_RELEASED_ENGINE=$tree/.build/javascript/engine.wasm \
             run_files engine Tests/Live/engine_comparison.py
         ;;
     pins) run_files pins -rP Tests/Live/support_dates.py ;;
-    old-tests)
-        use_release "$latest"
-        released_suite "$tree" .build/release/quell
-        ;;
-    *) check_release "$1" ;;
+    "$previous") check_release ;;
     esac
 }
 
@@ -109,12 +84,10 @@ run_part() {
 inputs() {
     local unused=(':!Tests/*Tests/*' ':!Tests/Benchmarks' ':!CONTRIBUTING.md' "${@:2}")
     case $1 in
-    old-tests) unused+=(':!*.md' ':!Tests/Conformance' ':!Tests/Live' ':!Tests/Support') ;;
     seeds) unused+=(':!*.md' ':!Tests/Conformance') ;;
     [0-9]*) unused+=(':!Docs') ;;
     pins) date +%F ;;
     esac
-    [[ $1 == old-tests ]] || unused+=(":!$expected_failures")
     checksums . "${unused[@]}"
 }
 checksums() {
@@ -141,7 +114,7 @@ check_part() {
     say "part $1"
     found=$(digest "$1") commit=$(Scripts/commit.sh)
     local -x PYTHONPATH=$PWD/Tests/Released PYTEST_PLUGINS=resumed QUELL_PASSED
-    QUELL_PASSED=$progress_folder/$1-$(digest "$1" ':!*/test_*.py' ":!$expected_failures")
+    QUELL_PASSED=$progress_folder/$1-$(digest "$1" ':!*/test_*.py')
     mkdir -p "$QUELL_PASSED"
     run_part "$1"
     tally >"$results/part" || result=FAILED
@@ -164,22 +137,14 @@ show_parts() {
     return $status
 }
 
-# run_release_check [RELEASES]: runs the parts in $only, or all.
+# Runs the parts in $only, or all.
 run_release_check() {
-    local name latest releases built
-    mapfile -t releases < <(Scripts/released.sh --list)
-    latest=${releases[-1]}
-    parts=(core slow long seeds packages kubernetes engine old-tests pins)
-    for name in $only ${1-}; do
-        [[ " ${parts[*]} ${releases[*]} " == *" $name "* ]] ||
-            stop "no part \`$name\`; choose from: ${parts[*]} ${releases[*]}"
-    done
-    # A further release stays in the table once it has run. `pins` is last: it holds for one day.
-    for name in "${releases[@]}"; do
-        if [[ " ${releases[0]} $rotating_release $latest $only ${1-} " == *" $name "* ||
-            -e $progress_folder/$name.result ]]; then
-            parts=("${parts[@]:0:${#parts[@]}-1}" "$name" pins)
-        fi
+    local name previous built
+    previous=$(Scripts/released.sh --name)
+    # `pins` is last: it holds for one day.
+    parts=(core slow long seeds packages kubernetes engine "$previous" pins)
+    for name in $only; do
+        [[ " ${parts[*]} " == *" $name "* ]] || stop "no part \`$name\`; choose from: ${parts[*]}"
     done
     # These would store a pass for another program, or for some of the tests.
     unset QUELL_TEST_BINARY QUELL_TEST_WORKER QUELL_PLAIN_TOOLS QUELL_LIVE PYTEST_ADDOPTS

@@ -1,28 +1,25 @@
 #!/bin/bash
-# Builds an earlier release in .build-released/RELEASE, unless it is already there. Tests upgrade
+# Builds the previous release in .build-released/RELEASE, unless it is already there. Tests upgrade
 # real clusters of that release, and benchmarks compare with it.
 #
-#     Scripts/released.sh [RELEASE [quick]]     default: the latest release
-#     Scripts/released.sh --list
+#     Scripts/released.sh RELEASE [quick]
+#     Scripts/released.sh --name              prints the release's number
 #
 # With `quick`, it builds without optimisation in .build-released/RELEASE-quick, and also prepares
-# what that release's conformance tests need.
+# what that release's tests of its clients need.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-declare -A commits=([0.1.0]=7c32178 [0.2.0]=e8ccb23 [0.3.0]=219feb6 [0.4.0]=3de15da
-    [0.5.0]=538252a [0.6.0]=656a973 [0.7.0]=1e75f19 [0.8.0]=4fac0d12)
-releases=$(printf '%s\n' "${!commits[@]}" | sort --version-sort)
-if [[ ${1-} == --list ]]; then exec echo "$releases"; fi
-release=${1:-$(tail -1 <<<"$releases")}
-[[ -n ${commits[$release]-} ]] || { echo "released: no release $release" >&2 && exit 1; }
+release=0.9.0 commit=47a15c22
+if [[ ${1-} == --name ]]; then exec echo "$release"; fi
+[[ ${1-} == "$release" ]] || { echo "released: only $release can be built" >&2 && exit 1; }
 tree=.build-released/$release${2:+-quick}
 
 [[ -e $tree/.git ]] || git clone --quiet --no-checkout . "$tree"
 # A release's tests look for the public test files beside their checkout.
 ln -sfn ../../shared .build-released/shared
 cd "$tree"
-git checkout --quiet --detach "${commits[$release]}"
+git checkout --quiet --detach "$commit"
 if [[ ${2-} == quick ]]; then
     # The release's own scripts call this wrapper, so the program is where its tests expect it.
     mkdir -p .build/wrapper
@@ -39,10 +36,8 @@ if [[ ! -e .build/complete ]]; then
     PATH=${wrapper-}$PATH make build
     touch .build/complete
 fi
-[[ ${2-} == quick && -d Clients ]] || exit 0
+[[ ${2-} == quick ]] || exit 0
 make setup FOR=test-integration
-# The conformance tests include those of the linters.
-make setup FOR=check
-[[ -x .build-tests/debug/worker ]] || swift build --scratch-path .build-tests --product worker
-# From 0.6.0 on, the tests look for that worker in the quick build.
-[[ -e .build-quick ]] || ln -s .build-tests .build-quick
+[[ -x .build-quick/debug/worker ]] || swift build --scratch-path .build-quick --product worker
+# The tests start this tree's nodes, so they take the upgrade step for the flag's name.
+git grep -lz -e --loops Tests | xargs -0r sed -i 's/--loops/--worker-threads/g'

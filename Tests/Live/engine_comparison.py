@@ -1,4 +1,4 @@
-"""The JavaScript engine answers as that of 0.8.0, whose library was all TypeScript.
+"""The JavaScript engine answers as that of the previous release.
 
 `make release-check` runs this file with that engine's path in QUELL_RELEASED_ENGINE. The seed is
 new in each run; QUELL_SEEDS=FIRST:COUNT repeats one.

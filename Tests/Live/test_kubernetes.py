@@ -212,40 +212,41 @@ def test_services(kube):
     every_route_works()
 
 
-@pytest.mark.skipif(not RELEASED.exists(), reason="needs 0.7.0; run `make release-check`")
+@pytest.mark.skipif(not RELEASED.exists(), reason="needs 0.9.0; run `make release-check`")
 @on_kubernetes
-def test_upgrade_from_0_7_0_stop_and_start(kube):
+def test_upgrade_from_0_9_0_stop_and_start(kube):
     """The old image stops, its certificate stays until it is renewed, and a full stop is quick."""
-    kube.ok(f"git -C '{ROOT}' archive --prefix old/ 1e75f19 Deploy | tar x")
-    kube.add_image("0.7.0", RELEASED)
+    kube.ok(f"git -C '{ROOT}' archive --prefix old/ 47a15c22 Deploy | tar x")
+    kube.add_image("0.9.0", RELEASED)
     release, reader = Release(kube, f"old/{CHART}"), address()
     assert release.opt_out(reader) == "stored"
     upgrade = f"helm upgrade quell {CHART} --reuse-values --set bootstrap=false,{ENDLESS}"
 
     # The new chart with the old image first, so that the next update runs the hook on that image.
-    for more, version in (",image.tag=0.7.0,voters.readyDelaySeconds=0", "0.7.0"), (
+    for more, version in (",image.tag=0.9.0,voters.readyDelaySeconds=0", "0.9.0"), (
             ",image.tag=,voters.readyDelaySeconds=35", quell("--version").stdout.split()[1]):
         old = kube.pods
-        notes = kube.ok(upgrade + more)
-        assert "https://quell-0.quell-nodes.default.svc:8100" in notes
-        assert "https://quell-voters" not in notes
+        assert "https://quell-voters.default.svc:8100" in kube.ok(upgrade + more)
         release.wait_until_replaced(old, VOTERS[:3])
         assert [old[name].hook_code for name in VOTERS[:3]] == [0, 0, 0]
         metrics = call(kube.pods["quell-0"].ip + ":8107", "GET", "/metrics").text
         assert f'version="{version}"' in metrics
 
+    def served():
+        return {ssl.get_server_certificate((kube.pods[name].ip, 8100)) for name in VOTERS[:3]}
+
     *trust, replace = commands("Renew the certificate")
+    earlier = served()
     kube.ok("\n".join(trust))
     mounted = base64.b64decode(kube.get("secrets/quell-internal-tls")["data"]["ca.crt"])
     release.tls = ssl.create_default_context(cadata=mounted.decode())
-    assert release.check(reader) == "deny" and "mismatch" in release.check(reader, "quell-voters")
+    assert release.check(reader) == "deny"
     with release.no_request_fails("a new certificate"):
         kube.ok(replace)
         for name in VOTERS[:3]:
             kube.pods[name].update_secrets()
-        eventually(lambda: all(release.check(reader, "quell-voters") == "deny" for _ in range(20)),
-                   "the new certificate without a restart", every=1)
-    assert "https://quell-voters.default.svc:8100" in kube.ok(upgrade)
+        eventually(lambda: not served() & earlier, "the new certificate without a restart", every=1)
+    kube.ok(upgrade)
     assert base64.b64decode(kube.get("secrets/quell-internal-tls")["data"]["ca.crt"]) == mounted
 
     old = kube.pods

@@ -136,8 +136,7 @@ def upgrade_under_load(fresh, full, figure, old_format, **old):
             become(node, **version)
             node.wait_ready()
             assert node.status()["format"]["runs"] == (old_format if version else NEWEST)
-            if old_format > 2:  # release 0.1.0 has no prefixes
-                change_a_setting_at_each_node(cluster)
+            change_a_setting_at_each_node(cluster)
         serve_more()
         eventually(
             lambda: quell("upgrade", "finalize", "--cluster", cluster.file).returncode == 0,

@@ -1,4 +1,4 @@
-"""Ways to fill a script's memory, and how much of each fitted in release 0.8.0."""
+"""Ways to fill a script's memory, and how much of each fitted in the previous release."""
 
 import json
 
@@ -15,34 +15,34 @@ FUNCTIONS = ";".join(
     for n, name in enumerate(METHODS * 2))
 LARGE = "kept = new Uint8Array(16 * n)"
 OBJECTS = "for (let i = 0; i < n; i++) kept.push({ i, text: 'x' + i })"
-# Where the statement runs, the statement, and the largest n that fitted into 12 pages.
+# Where the statement runs, the statement, and 98% of the largest n that fitted into 12 pages.
 CASES = {
-    "objects": ("fetch", OBJECTS, 1960),
-    "one buffer": ("fetch", LARGE, 10144),
-    "one buffer and crypto": ("fetch", f"crypto.subtle; {LARGE}", 10144),
+    "objects": ("fetch", OBJECTS, 2085),
+    "one buffer": ("fetch", LARGE, 11007),
+    "one buffer and crypto": ("fetch", f"crypto.subtle; {LARGE}", 10756),
     "many methods": (
-        "fetch", f"if (!n) {{ {';'.join(f'kept.{name}()' for name in METHODS)} }} {LARGE}", 10112),
+        "fetch", f"if (!n) {{ {';'.join(f'kept.{name}()' for name in METHODS)} }} {LARGE}", 10944),
     "small, then large": (
         "fetch", "for (let i = 0; i < n; i++) kept.push([i]); kept = 0; new Uint8Array(100 * n)",
-        1316),
+        1505),
     "cycles": (
-        "fetch", f"{OBJECTS}; for (let i = 0; i < 3000; i++) {{ let o = {{}}; o.o = o }}", 920),
+        "fetch", f"{OBJECTS}; for (let i = 0; i < 3000; i++) {{ let o = {{}}; o.o = o }}", 968),
     "suppressions": (
-        "fetch", "while (n--) ctx.suppress({ address: 'a@example.com', reason: 'manual' })", 452),
-    "a response": ("fetch", "kept = new Response('x'.repeat(16 * n))", 5072),
-    "a body": ("fetch", f"await new Response('[' + '{EVENT}'.repeat(n) + '0]').json()", 844),
+        "fetch", "while (n--) ctx.suppress({ address: 'a@example.com', reason: 'manual' })", 1544),
+    "a response": ("fetch", "kept = new Response('x'.repeat(16 * n))", 5503),
+    "a body": ("fetch", f"await new Response('[' + '{EVENT}'.repeat(n) + '0]').json()", 1148),
     "a body that C declines at its end": ("fetch", f"""await new Response(
-        '["é",' + '{EVENT}'.repeat(n) + '['.repeat(70) + ']'.repeat(71)).json()""", 632),
-    "a long script": ("fetch", f"{FUNCTIONS}; {LARGE}", 9024),
-    "a long script with crypto": ("fetch", f"crypto.subtle; {FUNCTIONS}; {OBJECTS}", 1360),
-    "a long rule": ("check", f"{FUNCTIONS}; {LARGE}", 14592),
-    "base64": ("fetch", "atob(btoa('\\xe9'.repeat(16 * n)))", 2488),
-    "objects at the top level": ("top", OBJECTS, 1952),
-    "one buffer at the top level": ("top", LARGE, 10144),
-    "objects of a rule": ("check", OBJECTS, 2576),
-    "one buffer of a rule": ("check", LARGE, 22208),
-    "one buffer of a rule with the library": ("check", f"URL; {LARGE}", 10144),
-    "one buffer of a forwarder": ("forward", LARGE, 10144),
+        '["é",' + '{EVENT}'.repeat(n) + '['.repeat(70) + ']'.repeat(71)).json()""", 686),
+    "a long script": ("fetch", f"{FUNCTIONS}; {LARGE}", 10066),
+    "a long script with crypto": ("fetch", f"crypto.subtle; {FUNCTIONS}; {OBJECTS}", 1387),
+    "a long rule": ("check", f"{FUNCTIONS}; {LARGE}", 16558),
+    "base64": ("fetch", "atob(btoa('\\xe9'.repeat(16 * n)))", 3433),
+    "objects at the top level": ("top", OBJECTS, 2085),
+    "one buffer at the top level": ("top", LARGE, 11007),
+    "objects of a rule": ("check", OBJECTS, 2838),
+    "one buffer of a rule": ("check", LARGE, 24209),
+    "one buffer of a rule with the library": ("check", f"URL; {LARGE}", 11007),
+    "one buffer of a forwarder": ("forward", LARGE, 11007),
 }
 # Bodies that make one array or string grow: how a script reads them, its pages, the body's value,
 # and values of n that fitted only because a page happened to end in the right place.

@@ -13,8 +13,8 @@ RELEASED = Path(os.environ.get("QUELL_RELEASED_BINARY", "/nonexistent"))
 
 
 def needs_released(test):
-    """Marks a test that `make release-check` runs with the program of each release."""
-    reason = "needs the program of an earlier release; run `make release-check`"
+    """Marks a test that `make release-check` runs with the previous release's program."""
+    reason = "needs the program of the previous release; run `make release-check`"
     return pytest.mark.released(pytest.mark.skipif(not RELEASED.exists(), reason=reason)(test))
 
 

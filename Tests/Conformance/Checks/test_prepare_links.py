@@ -9,7 +9,7 @@ import pytest
 from api import Api
 from cluster import BINARY, eventually
 from preloaded import compiled
-from releases import RELEASED, needs_released, released_format
+from releases import RELEASED, needs_released
 from subscriber import run
 
 MAIL = ("--mail-domain", "m.example.com")
@@ -37,8 +37,6 @@ def test_allocations_per_message(fresh, tmp_path):
 
 
 FLAGS = [(), MAIL, (*MAIL, "--public-url", "https://" + "h" * 290)]
-if RELEASED.exists() and released_format() < 3:
-    del FLAGS[1:]  # 0.1.0 has no mail domain
 
 
 @needs_released
@@ -46,19 +44,19 @@ if RELEASED.exists() and released_format() < 3:
 def test_the_same_bytes_as_a_release(fresh, flags):
     """With and without an external ID, a tag and the address: token versions 1 to 8."""
     cluster = fresh(*flags, program=RELEASED)
-    node, form = cluster.node, released_format()
+    node = cluster.node
     people = [f" Ann.{'x' * size}x@{domain}" for size in range(0, 60, 3)
               for domain in ("gmail.com", "bücher.example", f"{'d' * 60}.{'e' * 60}.example")]
-    refs = [{}, {"refs": [f"c{number}" for number in range(len(people))]}] if form >= 3 else [{}]
-    tags = [{}, {"tag": "sale"}] if form >= 4 else [{}]
-    routes = [("links", "links"), ("prepare", "results")] if form >= 5 else [("links", "links")]
+    refs = [{}, {"refs": [f"c{number}" for number in range(len(people))]}]
+    tags = [{}, {"tag": "sale"}]
+    routes = [("links", "links"), ("prepare", "results")]
 
     def responses():
         asked = {**NEWS, "addresses": people}
         return [Api(node).ok("POST", f"/v1/{path}", {**asked, **ref, **tag})[key]
                 for (path, key), ref, tag in itertools.product(routes, refs, tags)]
 
-    for stores_addresses in [False, True][:2 if form >= 5 else 1]:
+    for stores_addresses in (False, True):
         if stores_addresses:
             short = Api(node).token(people[0])
             run(cluster, "addresses", "on", "--tenant", "demo")
@@ -69,9 +67,4 @@ def test_the_same_bytes_as_a_release(fresh, flags):
             node.run(command=[str(program), *node.command[1:]])
             made.append(list(itertools.chain(*responses())))
         for old, new in zip(*made, strict=True):
-            if form == 3:  # Since 0.3.0, the subject carries a token that has an external ID.
-                field = new["headers"]["List-Unsubscribe"]
-                subject = f"subject=u1.{new['token']}"
-                new["headers"]["List-Unsubscribe"] = field.replace(subject, "subject=unsubscribe")
-            # 0.1.0 may end a link in a character that mail programs cut off.
-            assert new == old or form < 3 and old["url"][-1] in "-_"
+            assert new == old

@@ -18,7 +18,6 @@ from api import Api
 from cluster import BINARY, CACHE, DEADLINE, Cluster, address, background, eventually, quell
 from fn import activation, admin, edit, get
 from joining import joiner
-from releases import RELEASED, needs_released, released_format
 from scripts import deploy, example, needs_engine, project
 
 pytestmark = needs_engine
@@ -317,42 +316,3 @@ def test_dev_prints_a_failed_call(site, tmp_path):
         assert json.loads(dev.stdout.readline())["generation"] == 2
         assert get(site.cluster.node, "/f/live/x").text == "ok"
         eventually(lambda: re.search("n1: failed once .*TypeError", log.read_text()), "the failure")
-
-
-@needs_released
-def test_a_node_of_0_7_0_is_named_and_stays_connected(fresh, tmp_path):
-    """An earlier release cannot join the cluster; alone, it must not activate the version."""
-    if released_format() < 8:
-        alone = fresh(program=RELEASED)
-        done = quell("fn", "deploy", "--shipped", "webhook", "--compare", "1s",
-                     "--cluster", alone.file)
-        assert done.returncode != 0 and get(alone.node, "/f/webhook/").status == 404, done
-        return
-    with contextlib.ExitStack() as stack:
-        cluster = voters(tmp_path)
-        stack.callback(cluster.stop)
-        cluster.start(release=8)
-        old = [edge_node(cluster, *pair, run=False) for pair in (("r7", "all"), ("c7", "cache"))]
-        for node in old:
-            node.command = [str(RELEASED), *node.command[1:]]
-            node.run()
-        site = Site(cluster, old)
-        good, new = site.activate(hook(tmp_path)), hook(tmp_path, "if (e.email) " + STORE)
-        if quell("--version", program=RELEASED).stdout.split()[1] != "0.7.0":
-            with site.comparing(new) as job:  # Later releases take part, and get all the traffic.
-                site.send_events("stop")
-            assert job.returncode == 0 and site.row()["digest"] != good, job.said
-            return
-        nodes = cluster.nodes + old
-        logged = [node.log.stat().st_size for node in nodes]
-        with site.comparing(new, time="1h") as job:
-            eventually(lambda: [one["name"] for one in site.row()["comparison"]["nodes"]
-                                if one["state"] == "silent"] == ["c7", "r7"], "both shadows")
-        assert job.returncode == 75 and "no comparison from c7, r7:" in job.said, job.said
-        done = quell("fn", "deploy", new, "--compare", "1h",
-                     env={**site.env, "QUELL_ADMIN_URL": old[0].admin})
-        assert done.returncode == 75 and "no comparison from r7:" in done.stderr, done
-        assert site.row()["digest"] == good and "trial" not in site.row()
-        for node, size in zip(nodes, logged, strict=True):
-            assert node.metric("quell_peer_malformed_total") == 0
-            assert not re.search(rb"unlinked|disconnect|node closed", node.log.read_bytes()[size:])

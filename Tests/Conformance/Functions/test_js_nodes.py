@@ -9,7 +9,6 @@ import pytest
 from api import Api, one_click, visit
 from cluster import BINARY, Cluster, address, background, call, eventually, quell
 from fn import CACHE, activation, admin, artifact, edit, get, seed, unpacked
-from releases import RELEASED, needs_released, released_format
 from scripts import deploy, line_of, needs_engine, project, run
 
 pytestmark = needs_engine
@@ -264,27 +263,3 @@ def test_nodes_check_signature_and_level(four, tmp_path):
     manifest, *rest = unpacked(content[:-1])
     later = manifest.replace(b"javascript: 1", b"javascript: 2")
     assert "newer JavaScript API" in publish(artifact(later, *rest, seed(four), tmp_path)[0]).text
-
-
-def test_an_upgrade_must_be_finalized_first(fresh, tmp_path):
-    """Until then, a node of the previous release may still be in the cluster."""
-    cluster = fresh(release=3)
-    cluster.node.stop()
-    cluster.node.run()
-    folder = project(tmp_path, "plain", words("plain"))
-    done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
-    assert done.returncode != 0 and "To use JavaScript" in done.stderr, done
-
-
-@needs_released
-def test_a_released_node_takes_it_or_names_the_reason(fresh, tmp_path):
-    """JavaScript came with release 0.3.0, which writes format 4."""
-    cluster = fresh(program=RELEASED)
-    signed = artifact(*unpacked(unsigned(tmp_path)[:-1]), seed(cluster), tmp_path)[0]
-    answer = admin(cluster, cluster.node, "POST", body=signed, kind="application/octet-stream")
-    if released_format() >= 4:
-        assert answer.status in (200, 201, 202), answer
-    else:
-        assert answer.status == 400, answer
-        reasons = {2: "its manifest has 17 members", 3: "`javascript` of its manifest is not known"}
-        assert reasons[released_format()] in answer.text

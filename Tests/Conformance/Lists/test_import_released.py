@@ -1,11 +1,8 @@
-"""Every sample list is imported as the latest release imports it, apart from named corrections."""
+"""Every sample list is imported as by the previous release, apart from named corrections."""
 
-import re
-import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-import pytest
 
 from api import Api
 from cluster import ROOT, Cluster, quell
@@ -14,22 +11,6 @@ from sample_lists import AMBIGUOUS, CLEAR, FLAGGED, People, as_flags
 
 # The samples whose result was wrong, by words that the changelog's newest section must contain.
 CORRECTED: dict[str, list[str]] = {}
-
-
-def version(text: str) -> list[int]:
-    return [int(part) for part in re.findall(r"(\d+)\.(\d+)\.(\d+)", text)[0]]
-
-
-def is_superseded() -> bool:
-    """Whether the released program is older than the latest release."""
-    if not RELEASED.exists():
-        return False
-    listed = subprocess.check_output([ROOT / "Scripts" / "released.sh", "--list"], text=True)
-    return version(quell("--version", program=RELEASED).stdout) < version(listed.split()[-1])
-
-
-# Without the marker `released`, the runs with earlier releases do not select these tests.
-needs_latest = pytest.mark.skip("needs the latest release") if is_superseded() else needs_released
 
 
 def samples() -> Iterator[tuple[str, str, list[str]]]:
@@ -55,7 +36,7 @@ def result(cluster: Cluster, program: Path | None, people: People, flags: list[s
     return done.returncode, done.stdout.partition(", in ")[0], stored
 
 
-@needs_latest
+@needs_released
 def test_only_corrections_differ(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     sides = [(fresh(name="released", program=RELEASED), RELEASED), (fresh(name="new"), None)]
     for cluster, program in sides:
@@ -72,7 +53,7 @@ def test_only_corrections_differ(fresh: Callable[..., Cluster], tmp_path: Path) 
     assert not unexpected, "update CORRECTED if these are corrections, or a release has them"
 
 
-@needs_latest
+@needs_released
 def test_the_changelog_names_the_corrections() -> None:
     newest = " ".join((ROOT / "CHANGELOG.md").read_text().split("\n## ")[1].split())
     assert [words for words in CORRECTED if words not in newest] == []

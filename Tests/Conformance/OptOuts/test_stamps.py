@@ -13,7 +13,6 @@ import lmdb
 from api import Api, problem
 from cluster import address, eventually
 from planted import sealed
-from releases import RELEASED, needs_released
 
 PATH = "/v1/suppressions"
 
@@ -107,24 +106,3 @@ def test_what_the_release_before_remembers_is_known(fresh):
     assert written(api, body, headers) == first
     other, _ = request(reader, name, topic="offers")
     problem(api.send("POST", PATH, other, headers=headers), 422)
-
-
-@needs_released
-def test_both_releases_know_each_others_requests(fresh):
-    """A repetition that meets the other release is the same write, whichever took the first."""
-    cluster = fresh(nodes=3, release=2)
-    for node in cluster.nodes[1:]:
-        node.stop()
-        at = node.command.index("--postfix-listen")  # with --lmtp-listen; that release has neither
-        node.run(command=[str(RELEASED), *node.command[1:at], *node.command[at + 4:]])
-    for count, (first, second) in enumerate(((0, 1), (1, 0), (1, 2)), 1):
-        reader, name = address(), uuid.uuid4().hex
-        body, headers = request(reader, name)
-        there, here = (Api(cluster.nodes[at]) for at in (first, second))
-        made = written(there, body, headers)
-        eventually(
-            lambda count=count: {node.status()["marks"]["count"] for node in cluster.nodes}
-            == {count}, "every disk has it")
-        assert written(here, body, headers) == made
-        other, _ = request(reader, name, reason="manual")
-        problem(here.send("POST", PATH, other, headers=headers), 422)

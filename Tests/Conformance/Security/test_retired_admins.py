@@ -5,12 +5,11 @@ import shutil
 
 from api import Api, one_click
 from backups import restored
-from cluster import BINARY, address, call, eventually
+from cluster import address, call, eventually
 from dark import alive
 from joining import joiner
 from planted import plant_settings, repair_at, sealed, settings
 from rekeying import rotate_admin_key, verb
-from releases import RELEASED, needs_released, released_format
 
 ADMINS = ["first", "second", "third", "fourth"]
 
@@ -100,20 +99,3 @@ def test_a_restore(fresh, tmp_path):
     cluster.admin_key = last
     examine(node)
     examine(joiner(cluster, "n2", "z2", node.entry["peer"]))
-
-
-@needs_released
-def test_a_cache_node_of_the_released_program(fresh):
-    """It starts empty, from an upstream node that no longer sends the obsolete settings."""
-    cluster = fresh(caches=1, program=RELEASED)
-    node, cache = cluster.node, cluster.caches[0]
-    cache.stop()
-    shutil.rmtree(cache.data)
-    node.stop()
-    node.run(command=[str(BINARY), *node.command[1:]])
-    examine = retire_three(cluster)
-    cache.run()
-    examine(cache)
-
-
-test_a_cache_node_of_the_released_program.__test__ = not RELEASED.exists() or released_format() >= 7

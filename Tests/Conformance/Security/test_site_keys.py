@@ -8,11 +8,10 @@ import pytest
 
 from api import Api, one_click, problem, visit
 from backups import backed_up, restored
-from cluster import BINARY, Cluster, address, call, eventually, quell
+from cluster import Cluster, address, call, eventually, quell
 from dark import alive
 from fn import admin, deploy_shipped
 from rekeying import rotate_admin_key, verb
-from releases import RELEASED, become, needs_released
 from site_nodes import add_site_key, site_node, site_port
 
 
@@ -140,27 +139,3 @@ def test_a_new_admin_key_keeps_revocations_and_a_restore_drops_site_keys(fresh, 
     alive(node)
     eventually(lambda: admin(cluster, node, path="/v1/site-keys").status == 200, "the admin API")
     assert listed(node) == {}
-
-
-def upgrade_and_add_a_site(cluster):
-    ada = address()
-    token = Api(cluster.node).token(ada)
-    for node in cluster.nodes:
-        node.stop()
-        node.command = [str(BINARY), *node.command[1:], "--site-listen", "127.0.0.1"]
-        become(node)
-        node.wait_ready()
-        problem(admin(cluster, node, "POST", "/v1/site-keys", {"name": "early"}), 409)
-    cluster.finalize()
-    site = site_node(cluster, "e1", add_site_key(cluster, "tokyo"))
-    assert one_click(site, token).status == 200
-    assert Api(site).decision(ada) == "deny"
-
-
-def test_a_site_joins_after_an_upgrade_from_format_8(fresh):
-    upgrade_and_add_a_site(fresh(nodes=3, release=8))
-
-
-@needs_released
-def test_a_site_joins_after_an_upgrade_from_a_release(fresh):
-    upgrade_and_add_a_site(fresh(nodes=3, program=RELEASED))

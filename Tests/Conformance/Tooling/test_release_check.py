@@ -31,7 +31,7 @@ def check(tmp_path):
     shutil.copytree(ROOT / "Scripts", tmp_path / "Scripts")
     write(tmp_path, {
         "Scripts/setup.sh": "", "Scripts/build.sh": "", "Sources/a.swift": "", ".build/ran": "",
-        "Scripts/released.sh": f'#!/bin/sh\n[ $1 != --list ] || "{ROOT}/Scripts/released.sh" $1',
+        "Scripts/released.sh": f'#!/bin/sh\n[ $1 != --name ] || "{ROOT}/Scripts/released.sh" $1',
         ".gitignore": ".build\n__pycache__\n", "pytest.ini": "[pytest]\n",
         "Tests/Released/resumed.py": (ROOT / "Tests/Released/resumed.py").read_text(),
         **{f"Tests/Live/test_{name}.py": TEST for name in ("kubernetes", "container", "debian")}})
@@ -58,12 +58,13 @@ def test_resuming(check, tmp_path):
     order = order.rename(order.with_name("fail-test_container"))
     table, ran = check()
     assert (table["kubernetes"], table["packages"], ran) == ("passed", "FAILED", ["container"])
-    assert {table[name] for name in ("core", "old-tests", "0.1.0", "0.8.0")} == {"MISSING"}
+    assert {table[name] for name in ("core", "engine", "0.9.0")} == {"MISSING"}
+    assert list(table)[-1] == "pins"
     order.unlink()
     write(tmp_path, {"Tests/Live/test_debian.py": TEST + "\n"})
     table, ran = check()
     assert (table["packages"], ran) == ("passed", ["debian", "container"])
-    write(tmp_path, {"Tests/Released/expected-failures.tsv": "#", "Tests/WireTests/a.swift": ""})
+    write(tmp_path, {"Tests/WireTests/a.swift": ""})
     assert check()[1] == []
     write(tmp_path, {"Sources/a.swift": "changed"})
     assert check()[1] == ["kubernetes", "debian", "container"]
@@ -72,10 +73,3 @@ def test_resuming(check, tmp_path):
 def test_no_part_tests_an_outdated_program(check, tmp_path):
     (tmp_path / ".build" / "edit-test_kubernetes").touch()
     assert check() == ({}, ["kubernetes"])
-
-
-def test_a_further_release_stays_in_the_table(check, tmp_path):
-    write(tmp_path, {".build/release-check/0.4.0.result": "outdated FAILED 1 -"})
-    table, _ = check()
-    assert table["0.4.0"] == "MISSING" and "0.5.0" not in table
-    assert list(table)[-1] == "pins"
