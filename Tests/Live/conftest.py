@@ -8,8 +8,6 @@ import subprocess
 
 import pytest
 
-from cluster import eventually
-from faults import SEGMENTS
 from history import History
 from named import Named
 from networked import Networked, namespaces
@@ -30,20 +28,6 @@ def figure(request):
     def keep(text):
         FIGURES.append(f"{request.node.name}: {text}")
     return keep
-
-
-@pytest.fixture(params=["log.mdb", "segments"])
-def logged(request, fresh):
-    """Starts a cluster whose log is written there: in `log.mdb` as the release before has it."""
-    in_segments = request.param == "segments"
-
-    def start(**named):
-        made = fresh(**named, release=None if in_segments else 2)
-        for node in made.nodes:
-            eventually(lambda node=node: (node.data / "1.log").exists() == in_segments, "its log")
-        return made
-    start.files = SEGMENTS if in_segments else "log.mdb"
-    return start
 
 
 @pytest.fixture

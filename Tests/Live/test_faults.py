@@ -8,7 +8,7 @@ import pytest
 
 from api import Api, one_click
 from cluster import address, eventually, is_running
-from faults import Fault, built
+from faults import SEGMENTS, Fault, built
 from load import allowed, lost, readers_with_tokens
 
 SPREAD = [1, 2, 3, 4, 5, 6, 9, 14, 23, 47, 101, 200]
@@ -73,11 +73,11 @@ def one_fault(made, fault, error):
 
 @pytest.mark.parametrize("error", ["EIO", "ENOSPC"])
 @pytest.mark.parametrize("path", ["log", "state.mdb", pytest.param("all", marks=pytest.mark.slow)])
-def test_nth_write_fails(logged, library, tmp_path, full, figure, error, path):
+def test_nth_write_fails(fresh, library, tmp_path, full, figure, error, path):
     """With a preload shim that fails the n-th write or fdatasync with EIO or ENOSPC, n = 1..200:
     no 200 for an opt-out that is absent after the restart."""
-    made = logged()
-    path = {"log": logged.files, "all": ".mdb:" + logged.files}.get(path, path)
+    made = fresh()
+    path = {"log": SEGMENTS, "all": ".mdb:" + SEGMENTS}.get(path, path)
     numbers = range(1, 201) if full else SPREAD[::2] if error == "EIO" else SPREAD[1::2]
     total, refusals, strikes = 0, 0, 0
     for number in numbers:
@@ -91,24 +91,24 @@ def test_nth_write_fails(logged, library, tmp_path, full, figure, error, path):
 
 
 @pytest.mark.parametrize("error", ["EIO", "ENOSPC"])
-def test_disk_stays_broken(logged, library, tmp_path, figure, error):
+def test_disk_stays_broken(fresh, library, tmp_path, figure, error):
     """A disk that is full, or broken, from one call on: nothing is acknowledged from then on.
 
     Where not even the head of a segment can be written, the node ends."""
-    made = logged()
-    fault = Fault(library, tmp_path, 5, error, logged.files, sticky=True)
+    made = fresh()
+    fault = Fault(library, tmp_path, 5, error, SEGMENTS, sticky=True)
     kept, refused, struck, missing = one_fault(made, fault, error)
     figure(f"{kept} acknowledged, {refused} refused, {missing} lost")
     assert struck and missing == 0
 
 
-def test_full_disk_recovers(logged, library, tmp_path):
+def test_full_disk_recovers(fresh, library, tmp_path):
     """ENOSPC sheds writes; when there is room again, opt-outs are taken again, no restart."""
-    made = logged()
+    made = fresh()
     node = made.node
     readers, tokens = readers_with_tokens(Api(node), 40)
     assert node.stop() in (0, None)
-    fault = Fault(library, tmp_path, 2, "ENOSPC", logged.files)
+    fault = Fault(library, tmp_path, 2, "ENOSPC", SEGMENTS)
     node.run(env=fault.env)
     fault.arm()
     kept, refused = send_until(node, readers, tokens, fault)
@@ -124,14 +124,13 @@ def test_full_disk_recovers(logged, library, tmp_path):
     assert refused <= AFTER
 
 
-@pytest.mark.parametrize(("file", "release"), [("state.mdb", None), ("log.mdb", 2)])
-def test_no_room_for_a_meta_page(fresh, library, tmp_path, file, release):
+def test_no_room_for_a_meta_page(fresh, library, tmp_path):
     """As on a full btrfs or ZFS. LMDB gives the file up each time; the node opens it again, goes
     on answering, and writes once there is room, with marks that a start finds equal."""
-    node = fresh(release=release).node
+    node = fresh().node
     readers, tokens = readers_with_tokens(Api(node), 40)
     assert node.stop() in (0, None)
-    fault = Fault(library, tmp_path, 1, "ENOSPC", file, sticky=True)
+    fault = Fault(library, tmp_path, 1, "ENOSPC", "state.mdb", sticky=True)
     node.run(env=fault.env | {"FAULTSHIM_META": "1"})
     assert one_click(node, tokens[0]).status == 200
     fault.arm()

@@ -43,9 +43,9 @@ def test_the_rig_loses_unsynced_bytes(disk):
     assert not (disk.mount / "lost").exists() or (disk.mount / "lost").stat().st_size == 0
 
 
-def test_power_cut(disk, logged, full, figure):
+def test_power_cut(disk, fresh, full, figure):
     """One power-cut round as in the reliability notes: lost 0."""
-    made = logged(directory=disk.mount)
+    made = fresh(directory=disk.mount)
     node, everyone, dice = made.node, [], random.Random(1)
     try:
         for _ in range(10 if full else 1):

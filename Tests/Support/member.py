@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 HELLO, FRAMES, PACKETS = 0, 1, 2
 FRAME, READY, PING, PONG, FAREWELL = 0, 1, 2, 3, 4
-VERSIONS = (3, 9)
+VERSIONS = (9, 10)
 
 
 class Ended(Exception):
@@ -78,7 +78,7 @@ class Member:
         # The last byte says that it holds all marks, which makes it a member and no cache node.
         own = struct.pack(">BQQQHHB", 1, self.node, self.epoch, 0, *self.versions, 1)
         own += field(self.name) + field(b"z9") + field(b"") + field(b"127.0.0.1:9")
-        return own + (exchange if self.versions[1] >= 3 else b"")
+        return own + exchange
 
     def link(self, place):
         """Dials a node, and returns once the link stands."""
@@ -96,15 +96,13 @@ class Member:
         theirs = head[8:24]
         sealed = self.take(int.from_bytes(head[24:], "big"))
         plain = self.cipher(self.key, ours + theirs, HELLO, 1).open(head, sealed)
-        node, epoch, _, _, highest = struct.unpack_from(">QQQHH", plain, 1)
-        key = self.key
-        if min(highest, self.versions[1]) >= 3:
-            at = 30
-            for _ in range(4):
-                at += 2 + int.from_bytes(plain[at:at + 2], "big")
-            agreed = private.exchange(X25519PublicKey.from_public_bytes(plain[at:at + 32]))
-            hellos = hashlib.sha256(said + head + sealed).digest()
-            key = derived(agreed, key, b"quell-link-fresh-1" + hellos)
+        node, epoch = struct.unpack_from(">QQ", plain, 1)
+        at = 30
+        for _ in range(4):
+            at += 2 + int.from_bytes(plain[at:at + 2], "big")
+        agreed = private.exchange(X25519PublicKey.from_public_bytes(plain[at:at + 32]))
+        hellos = hashlib.sha256(said + head + sealed).digest()
+        key = derived(agreed, self.key, b"quell-link-fresh-1" + hellos)
         self.peer, own = (node, epoch), (self.node, self.epoch)
         self.sealer = self.cipher(key, ours + theirs, FRAMES, 0, own)
         self.opener = self.cipher(key, ours + theirs, FRAMES, 1, self.peer)

@@ -226,18 +226,3 @@ def test_a_deployed_check_sees_scanned_recipients(pair, tmp_path):
         assert members(cache, strangers(20)) == [1] * 20
     finally:
         run(full, "fn", "rollback", "check")
-
-
-def test_no_scan_before_the_upgrade_is_finalized(fresh):
-    """An upstream node of the previous release would close the connection."""
-    old = fresh(release=3, caches=1)
-    full, cache = old.node, old.caches[0]
-    readers = strangers(30)
-    Api(full).suppress(readers[7])
-    truth = decided(full, readers)
-    for upgraded in (cache, full):
-        upgraded.stop()
-        upgraded.run()
-        assert decided(cache, readers) == truth and cache.metric(SCANNED) == 0
-    old.finalize()
-    eventually(lambda: decided(cache, strangers(30)) and cache.metric(SCANNED), "scans")

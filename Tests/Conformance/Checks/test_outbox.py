@@ -183,30 +183,6 @@ def test_a_persistent_disk_acknowledges_until_it_fails(home, site):
     assert [voter.decision(reader) for reader in readers] == ["deny", "deny"]
 
 
-def test_before_finalizing_the_outbox_is_in_memory(fresh, site):
-    """A node of the previous release must be able to take over the directory."""
-    earlier = fresh(release=5)
-    node, wire = site(PERSISTENT, earlier)
-    voter, reader = Api(earlier.node), address()
-    cut(node, wire)
-    assert one_click(node, voter.token(reader)).status == 503
-    assert not list(node.data.glob("outbox*"))
-    heal(node, wire)
-    assert voter.decision(reader) == "deny"
-
-
-def test_before_format_7_the_history_shows_the_arrival(fresh, site):
-    """The entry is replayed all the same, and the click is its `since`."""
-    earlier = fresh(release=6)
-    node, wire = site(cluster=earlier)
-    voter, reader = Api(earlier.node), address()
-    cut(node, wire)
-    assert one_click(node, voter.token(reader)).status == 503
-    heal(node, wire)
-    [event] = history(voter, reader)
-    assert "written" not in event and voter.check(reader)["since"] < event["at"]
-
-
 @pytest.mark.parametrize("fault", ["another cluster's", "damaged"])
 def test_a_file_that_cannot_be_used_is_set_aside(home, fresh, site, fault):
     """The node serves, and `doctor` names the file."""

@@ -149,10 +149,9 @@ def test_one_lease_hands_out_a_keys_name_once(node):
     assert [check(node, key) for key in keys] == [200]
 
 
-@pytest.mark.parametrize("release", [7, None])
-def test_settings_are_numbered_by_the_clock_from_format_8(fresh, release):
-    node, before = fresh(release=release).node, int(time.time() * 1_000)
+def test_settings_are_numbered_by_the_clock(fresh):
+    node, before = fresh().node, int(time.time() * 1_000)
     done(node, "functions/prefixes", prefix="/pages")
     generation, = [int(row["generation"]) for row in get(node, "trail")["acts"]
                    if row["setting"].startswith("prefix/")]
-    assert generation == 1 if release else before <= generation <= time.time() * 1_000
+    assert before <= generation <= time.time() * 1_000

@@ -4,13 +4,11 @@ import os
 import random
 from pathlib import Path
 
-import pytest
 
 from api import Api, one_click
-from cluster import RELEASE, address, call, eventually, is_running
+from cluster import address, call, eventually, is_running
 from extremes import messages, packets, spoken
 from member import Ended, Member
-from releases import NEWEST
 
 FULL = os.environ.get("QUELL_LIVE") == "full"
 SHORT = 1_200
@@ -37,20 +35,19 @@ def settings(cluster):
     return seen
 
 
-@pytest.mark.parametrize("versions", [(1, 2), (3, NEWEST)])
-def test_extreme_values_of_a_member_end_no_node_and_are_not_believed(fresh, versions):
+def test_extreme_values_of_a_member_end_no_node_and_are_not_believed(fresh):
     """Each message with 0, 1, 2^63, 2^64 - 1 and the edges of our ranges in each of its numbers."""
-    cluster = fresh("--staleness-bound", "5s", nodes=3, release=versions[1])
+    cluster = fresh("--staleness-bound", "5s", nodes=3)
     first, pids = cluster.node, [node.pid for node in cluster.nodes]
     denied, free = address(), address()
     assert one_click(first, Api(first).token(denied)).status == 200
     before = settings(cluster)
-    member = Member(cluster_key(cluster), versions=versions).link(first.entry["peer"])
+    member = Member(cluster_key(cluster)).link(first.entry["peer"])
     victims = [member.peer]
     kinds = messages((member.node, member.epoch), member.peer, os.urandom(16))
     said = list(spoken(kinds))
     if not FULL:
-        said = random.Random(versions[1]).sample(said, SHORT)
+        said = random.Random(9).sample(said, SHORT)
     ended = 0
     for name, message in said:
         try:
@@ -77,7 +74,7 @@ def test_extreme_values_of_a_member_end_no_node_and_are_not_believed(fresh, vers
     member.close()
     for node in cluster.nodes:
         node.stop()
-        node.run(env={RELEASE: str(versions[1])})
+        node.run()
     assert settings(cluster) == before
 
 

@@ -6,11 +6,10 @@ import lmdb
 
 from aged import add_runs, table
 from api import Api, problem
-from cluster import address, eventually, outlast
+from cluster import address, eventually
 from increments import backed_up
-from joining import asked, joiner
+from joining import joiner
 from planted import sealed
-from releases import become
 
 CONSENT_IDS = 512
 
@@ -47,23 +46,6 @@ def test_thousands_of_runs_join_back_up_and_resubscribe(fresh, tmp_path):
     eventually(lambda: len(api.ids(reader)) == 1, "the same at the first node")
     problem(api.consent(reader, api.ids(reader)), 422)
     assert api.decision(reader) == "deny"
-
-
-def test_a_large_record_is_not_sent_before_finalize(fresh):
-    """A peer may still run 0.2.0, which cannot read it. The new node fails closed meanwhile."""
-    one = fresh(release=3)
-    reader, key = aged_record(one, 600)
-    one.node.stop()
-    become(one.node)
-    one.node.wait_ready()
-    other = joiner(one, "n2", "z2", one.node.entry["peer"], run=False)
-    become(other)
-    eventually(lambda: asked(other), "the new node has the settings")
-    outlast(2)  # It asks for missing writes several times a second.
-    assert key not in table(other, b"marks") and Api(other).decision(reader) == "unknown"
-    one.finalize()
-    eventually(lambda: len(Api(other).ids(reader)) == 601, "the record")
-    eventually(lambda: Api(other).decision(address()) == "allow", "a lease")
 
 
 def test_writes_that_an_earlier_release_set_aside_are_merged(fresh):

@@ -99,12 +99,6 @@ def test_a_purge_needs_the_name(one):
     assert "left" not in quell("tenant", "list", "--cluster", one.file).stdout
 
 
-def test_a_permanent_deletion_says_so(fresh):
-    """Before the upgrade is finalized, nothing can be restored."""
-    cluster = fresh(release=4)
-    assert "permanently delete" in at_terminal(cluster, "stream rm marketing", b"no\n")[1]
-
-
 def test_the_cluster_is_named_when_there_is_a_choice(one, tmp_path):
     """Once, on standard error; never with a single candidate, or with a flag."""
     beside_dev, key = one.dir.parent.parent, one.api_key

@@ -113,14 +113,6 @@ def test_without_repair(fresh, tmp_path):
     assert len(forwarder.state.with_suffix(".owed").read_text().splitlines()) == 1
 
 
-def test_before_the_upgrade_is_finalized(fresh):
-    """Nodes of release 0.4.0 know no count, but must not take the forwarder for healthy."""
-    one = fresh(release=5)
-    Api(one.node).ok("POST", "/v1/changes/forwarder", {
-        "service": "ses", "stream": "marketing", "class": "marketing", "undelivered": 1})
-    eventually(lambda: findings(one) == {"forwarder_lagging"}, "the finding")
-
-
 def test_a_change_of_scope_leaves_no_stopped_forwarder(fresh):
     one = fresh()
     body = {"service": "ses", "stream": "marketing", "class": "marketing", "id": 1}

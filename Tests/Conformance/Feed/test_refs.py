@@ -140,18 +140,3 @@ def test_a_node_that_was_away_has_it(three):
         if not marks:
             break
     assert state.items() >= expected.items()
-
-
-def test_not_before_the_upgrade_is_finalized(fresh):
-    """Until then nodes of the release before open no link that has a name in it."""
-    cluster = fresh(release=2)
-    api, who = Api(cluster.node), address()
-    body = {"address": who, "stream": "marketing", "ref": "A"}
-    assert "finalize" in problem(api.send("POST", "/v1/suppressions", body), 409)["detail"]
-    problem(api.send("POST", "/v1/links", {
-        "stream": "marketing", "addresses": [who], "refs": ["A"]}), 409)
-    problem(api.send("POST", "/v1/import?stream=marketing&ref=id", "email,id\n"), 409)
-    api.suppress(who)
-    row = {**exported(api, person(api, who)), "ref": "A"}
-    told = api.ok("POST", "/v1/import", json.dumps(row) + "\n")
-    assert (told["already"], told["refs_left_out"]) == (1, {"count": 1, "line": 1})

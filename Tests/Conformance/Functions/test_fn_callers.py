@@ -304,17 +304,6 @@ def test_a_fixture_that_suppresses_on_get_fails(tmp_path):
     assert "only on POST" in run("test", folder, code=1)
 
 
-def test_an_upgrade_must_be_finalized_first(fresh, tmp_path):
-    """A node of release 0.3.0 has neither the proof nor the imports."""
-    cluster = fresh(release=4)
-    cluster.node.stop()
-    cluster.node.run()
-    for source, manifest in ((OPEN, verifies("demo")), (OPEN + "crypto.subtle.digest;", "")):
-        done = quell("fn", "deploy", project(tmp_path, "early", source, manifest), "--cluster",
-                     cluster.file, env=CACHE)
-        assert done.returncode != 0 and "`proof: function`, hashes" in done.stderr, done
-
-
 def test_a_swift_function_verifies_a_link(two, tmp_path):
     """The guide's example handler, with another path that returns digests."""
     source = (ROOT / "Docs" / "functions" / "examples" / "OldLink.swift").read_text()

@@ -113,8 +113,8 @@ class Site:
             self.opted_out)} == {"deny"}, "every acknowledged opt-out")
 
 
-def edge_node(cluster, name, mode, run=True):
-    return joiner(cluster, name, "edge", *(node.entry["peer"] for node in cluster.nodes), run=run,
+def edge_node(cluster, name, mode):
+    return joiner(cluster, name, "edge", *(node.entry["peer"] for node in cluster.nodes),
                   flags=(("--storage-mode", mode), ("--region", "eu")))
 
 

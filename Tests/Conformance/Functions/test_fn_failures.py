@@ -295,15 +295,3 @@ def test_a_key_without_effect_is_reported(
     """It is an error, unless earlier releases accepted the manifest."""
     done = quell("fn", "test", project(tmp_path, name, IGNORES, manifest), env=CACHE)
     assert message in done.stderr and (done.returncode == 0) == ("last-good" in manifest), done
-
-
-def test_the_new_keys_wait_for_the_upgrade(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
-    """A node of release 0.3.0 cannot read them."""
-    cluster = fresh(release=4)
-    cluster.node.stop()
-    cluster.node.run()
-    for name, manifest in (("check", "classes: [marketing]"),
-                           ("shop", WEBHOOK + "failure: {use_previous: true}")):
-        folder = project(tmp_path, name, IGNORES, manifest)
-        done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
-        assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done

@@ -7,7 +7,7 @@ import pytest
 
 from cluster import BINARY, Cluster, background, eventually, quell
 from configured import Configured
-from fn import CACHE, admin, get
+from fn import admin, get
 from scripts import deploy, needs_engine, project, run
 
 pytestmark = needs_engine
@@ -27,46 +27,22 @@ def through(cluster, *nodes):
 
 
 @pytest.fixture(scope="module")
-def upgraded(tmp_path_factory):
-    """A voter and a cache node with the function, and two results from before the finalize."""
+def pair(tmp_path_factory):
+    """A voter and a cache node with the function."""
     folder = tmp_path_factory.mktemp("logs")
-    cluster = Cluster(folder / "dev", "--worker-threads", "1", caches=1)
-    try:
-        cluster.start(release=4)
-        for node in (cluster.node, cluster.caches[0]):
-            node.stop()
-            node.run()
+    with Cluster(folder / "dev", "--worker-threads", "1", caches=1) as cluster:
         deploy(cluster, project(folder, "talker", TALKER, LIMITS))
         eventually(lambda: get(cluster.caches[0], "/f/talker/early").status == 200,
                    "the cache node serves it")
-        shown = quell("fn", "logs", "talker", env=through(cluster, cluster.node))
-        large = project(folder, "unsubscribe", TALKER, "limits: {response_bytes: 20000}")
-        refused = quell("fn", "deploy", large, "--cluster", cluster.file, env=CACHE)
-        cluster.finalize()
         eventually(lambda: (cluster.caches[0].name, "warning early") in logs(cluster, cluster.node),
                    "the cache node's line")
-        yield cluster, shown, refused
-    finally:
-        cluster.stop()
-
-
-@pytest.fixture
-def pair(upgraded):
-    """The cluster alone."""
-    return upgraded[0]
+        yield cluster
 
 
 def logs(cluster, *nodes):
     """The rows of `fn logs`."""
     rows = json.loads(run("logs", "talker", "--json", env=through(cluster, *nodes)))["lines"]
     return [(row["node"], row["line"]) for row in rows]
-
-
-def test_what_waits_for_the_upgrade(upgraded):
-    """The command names the cache node whose log it lacks; a large page is refused."""
-    _, shown, refused = upgraded
-    assert "early" not in shown.stdout and "quell upgrade finalize" in shown.stderr, shown
-    assert refused.returncode != 0 and "quell upgrade finalize" in refused.stderr, refused
 
 
 def test_a_cache_node_is_included(pair):

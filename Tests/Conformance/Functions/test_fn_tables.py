@@ -155,16 +155,6 @@ def test_mistakes_are_named_before_a_deploy(tmp_path):
     assert "tables" in run("test", folder)
 
 
-def test_tables_wait_for_the_upgrade(fresh, tmp_path):
-    """A node of release 0.4.0 could not load the version."""
-    cluster = fresh(release=5)
-    cluster.node.stop()
-    cluster.node.run()
-    folder = notes(tmp_path, "code,note\nA1,x\n")
-    done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
-    assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done
-
-
 def test_the_manuals_rule_in_swift(site, tmp_path):
     """A full batch fits into the rule's one page of memory."""
     fn(site, "deploy", str(manual_example("tiers", tmp_path)))

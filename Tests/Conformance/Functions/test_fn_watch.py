@@ -29,34 +29,24 @@ def post(site, route, key=None, **body):
 
 
 @pytest.fixture(scope="module")
-def upgraded(tmp_path_factory):
-    """A voter and a cache node of another region, and the refusals from before the finalize."""
-    site = Cluster(tmp_path_factory.mktemp("watch") / "dev", "--worker-threads", "1")
-    try:
-        site.start(release=7)
-        site.node.stop()
-        site.node.run()
+def deployed(tmp_path_factory):
+    """A voter and a cache node of another region, with two versions of the function."""
+    with Cluster(tmp_path_factory.mktemp("watch") / "dev", "--worker-threads", "1") as site:
         site.old = deploy(site, project(site.dir, "mine", OLD, LIMITS))["digest"]
         site.folder = project(site.dir, "mine", NEW, LIMITS)
         site.new = deploy(site, site.folder, "--canary", "1")["canary"]
-        site.refusals = [post(site, "canary", percent=5, region="local"),
-                         post(site, "canary", percent=5, watched=True),
-                         admin(site, site.node, path="/v1/members/caches")]
-        site.finalize()
         site.cache = joiner(site, "c1", "edge", site.node.entry["peer"],
                             flags=(("--storage-mode", "cache"), ("--region", "eu")))
         eventually(lambda: "eu\tc1\tready" in command(site, "members", "--caches").stdout, "c1")
         yield site
-    finally:
-        site.stop()
 
 
 @pytest.fixture
-def site(upgraded):
-    assert post(upgraded, "activate", digest=upgraded.old).status == 200
+def site(deployed):
+    assert post(deployed, "activate", digest=deployed.old).status == 200
     # A node that skipped this change would keep the last canary's open circuit breaker.
-    eventually(lambda: activation(upgraded, "mine")["lagging"] == [], "the old version")
-    return upgraded
+    eventually(lambda: activation(deployed, "mine")["lagging"] == [], "the old version")
+    return deployed
 
 
 def try_with(site, path, **options):
@@ -65,11 +55,6 @@ def try_with(site, path, **options):
     eventually(lambda: get(site.cache, "/f/mine/").text == "new", "the canary")
     for _ in range(25):
         get(site.cache, f"/f/mine/{path}")
-
-
-def test_the_options_wait_for_the_upgrade(upgraded):
-    for answer in upgraded.refusals:
-        assert answer.status == 409 and "finalize" in answer.text, answer
 
 
 @pytest.mark.parametrize("status, label, code", [(500, "other", 1), (503, "503", 0)])

@@ -341,14 +341,6 @@ def test_settings_file(own, tmp_path):
     assert "demo stores" in run(own.node.cluster, "addresses", "status").stdout
 
 
-def test_nothing_is_stored_before_finalization(fresh):
-    cluster = fresh(release=4)
-    cluster.stop()
-    cluster.start()
-    for words in ("addresses", "on"), ("key", "add", "lists", "--scopes", "addresses"):
-        assert "upgrade finalize" in run(cluster, *words, code=64).stderr
-
-
 def test_switching_off_deletes_an_address_with_a_future_date(fresh, tmp_path):
     api = enabled(cluster := fresh())
     api.node.stop()

@@ -125,10 +125,8 @@ def test_a_refusal_of_the_sender_is_only_counted(api: Api, report: Report) -> No
     assert (api.node.metric(REFUSALS), statuses(api, who)) == (before + 1, [])
 
 
-def test_codes_wait_for_format_8_and_survive_probation(fresh: Callable[..., Cluster]) -> None:
-    cluster = fresh(*MAIL, "--mass-bounces", "3", release=7)
-    cluster.node.stop()
-    cluster.node.run()
+def test_codes_survive_probation(fresh: Callable[..., Cluster]) -> None:
+    cluster = fresh(*MAIL, "--mass-bounces", "3")
     api = Api(cluster.node)
 
     def bounced() -> tuple[str, str | None]:
@@ -136,8 +134,7 @@ def test_codes_wait_for_format_8_and_survive_probation(fresh: Callable[..., Clus
         by_mail(api, who, "550 5.1.1 user unknown")
         return statuses(api, who)[0]
 
-    assert bounced() == ("hard_bounce", None)
-    cluster.finalize()
+    assert bounced() == ("hard_bounce", "5.1.1")
     eventually(lambda: bounced() == ("soft_bounce", "5.1.1"), "a code on probation")
 
 

@@ -406,14 +406,6 @@ def test_a_grant_that_cannot_work_is_refused(platform: Platform, status: int, wr
     assert platform.post([event("demo", address())]).status == 200
 
 
-def test_a_grant_waits_for_the_upgrade(fresh: Callable[..., Cluster]) -> None:
-    """A node of the previous release would not know the setting."""
-    earlier = fresh(release=6)
-    body = {"name": "webhook", "tenant": "demo", "key": "worker"}
-    refused = problem(admin(earlier, earlier.node, "POST", GRANTS, body), 409)
-    assert "upgrade finalize" in refused["detail"]
-
-
 @pytest.mark.slow
 def test_a_thousand_tenants_through_one_url(fresh: Callable[..., Cluster]) -> None:
     """10,000 requests, as Amazon SNS sends them, to three voters and a cache node."""

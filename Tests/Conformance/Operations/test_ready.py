@@ -119,14 +119,16 @@ def test_learner_and_empty_node(fresh):
 
 def test_full_disk(fresh, tmp_path):
     """Opt-outs go elsewhere while the disk is full, and come back without anybody trying one."""
-    # A disk that refuses to write over a segment ends the node: the log of the release before.
-    made = fresh(release=2)
+    made = fresh()
     node, api = made.node, Api(made.node)
     tokens = [link["token"] for link in api.links([address() for _ in range(9)])]
     assert node.stop() in (0, None)
-    fault = Fault(built(tmp_path), tmp_path, 1, "ENOSPC", "log.mdb", sticky=True)
+    fault = Fault(built(tmp_path), tmp_path, 1, "ENOSPC", SEGMENTS, sticky=True)
     node.run(env=fault.env)
     fault.arm()
+    # A segment has its space already. Without any, the log needs a new one, as after 16 MiB.
+    for segment in node.data.glob("[0-9]*.log"):
+        segment.unlink()
     assert one_click(node, tokens[0]).status == 503
     becomes(node, OPT_OUTS, 503, "disk is full")
     assert said(node, CHECKS) == (200, "ready\n"), "checks need no room"

@@ -15,7 +15,6 @@ import pytest
 from api import FORM, Api, one_click, problem, visit
 from cluster import Cluster, address, call, eventually
 from fn import admin
-from releases import become
 from resp_clients import dial
 from subscriber import add_topic, allowed, everywhere, manage_path, put, read, run, save
 
@@ -358,24 +357,3 @@ def test_a_transactional_stream_needs_lift(api):
                    **more).json()["stopped_by"]
     assert change(False) == change(True) == ["manual"]
     assert change(True, lift=["manual"]) == []
-
-
-def test_a_mixed_cluster_refuses_until_finalize(fresh):
-    """A node of the release before would obey neither exceptions nor domain rules."""
-    cluster, reader = fresh(nodes=3, release=3), address()
-    domain_rules = ("tenant", "domain-rules", "demo", "on")
-    title = ("topic", "set", "news", "--stream", "marketing", "--title", "News")
-    for node in cluster.nodes:
-        node.stop()
-        become(node)
-        node.wait_ready()
-        api = Api(node)
-        for answer in (put(api, reader, {"news": False}, "none"), api.send(
-                "POST", "/v1/preferences/links", {"address": reader, "stream": "marketing"})):
-            assert answer.status == 409 and "finalize" in answer.text, answer
-        for words in (domain_rules, title):
-            assert "finalize" in run(cluster, *words, code=64).stderr
-    cluster.finalize()
-    eventually(lambda: put(api, reader, {"news": False}).status == 200, "the API")
-    run(cluster, *domain_rules)
-    run(cluster, *title)

@@ -267,27 +267,15 @@ def test_concurrent_recovery_keys_converge(three):
     assert all("different recovery keys" not in node.log.read_text() for node in three.nodes)
 
 
-def test_all_of_it_waits_for_finalize_and_survives_a_restart(fresh):
-    """A node of the previous release would ignore limits, domains and the new key."""
-    one = fresh(release=3)
+def test_a_key_with_a_limit_and_a_rotated_signing_key_survive_a_restart(fresh):
+    one = fresh()
     node = one.node
-    node.stop()
-    node.run()
-    commands = [("key", "add", "k", "--scopes", "check", "--rate-limit", "1/h", *DEMO),
-                ("tenant", "domains", "demo", "--mail-domain", "m.example"), ("proof", "rotate")]
-    for words in commands:
-        assert "upgrade finalize" in verb(node, *words, code=64)
-    head = {"Authorization": f"Bearer {one.admin_key}", "Content-Type": "application/json"}
-    body = '{"tenant":"demo","name":"k","scopes":["check"],"rate_limit":"1/h"}'
-    problem(call(node.admin, "POST", "/v1/keys", body, head), 409)
-    done = quell("settings", "apply", "-", "--dry-run", "--cluster", one.file,
-                 stdin="tenants: {demo: {mail_domain: m.example}}")
-    assert done.returncode == 64 and "upgrade finalize" in done.stderr, done
-    one.finalize()
-    key = [verb(node, *words) for words in commands][0]
+    key = verb(node, "key", "add", "k", "--scopes", "check", "--rate-limit", "1/h", *DEMO)
+    verb(node, "proof", "rotate")
     assert Api(node, key).send("GET", CHECK).status == 200
+    eventually(lambda: rows(node)["k"]["last_used"], "its use is recorded")
     before = (rows(node)["k"], public_key(one))
     node.stop()
     node.run()
     eventually(lambda: (rows(node)["k"], public_key(one)) == before, "all is as before")
-    assert before[0]["last_used"] and before[0]["rate_limit"] == "1/h"
+    assert before[0]["rate_limit"] == "1/h"

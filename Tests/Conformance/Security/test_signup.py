@@ -196,15 +196,6 @@ def test_customers_outlive_the_key_and_its_admin(
     problem(sign_up(node, new, "acme"), 409)
 
 
-def test_platform_keys_wait_for_finalize(fresh: Callable[..., Cluster]) -> None:
-    """A node of release 0.5.0 would not accept a sign-up key's tenants."""
-    node = fresh(release=6).node
-    node.stop()
-    node.run()
-    for scope in ("signup", "feed"):
-        assert "upgrade finalize" in verb(node, "key", "add", "k", "--scopes", scope, code=64)
-
-
 def test_a_sign_up_without_a_majority_leaves_the_name_free(three: Cluster) -> None:
     """The repeat succeeds on another node."""
     key, name = new_key(three), new_name()
