@@ -149,8 +149,6 @@ package protocol NodeMonitor: AnyObject {
     func stalenessNanos(now: UInt64) -> UInt64?
     /// Suppression records, own writes that lack a majority, and domains on probation.
     func counts() -> (marks: Int, owed: Int, probations: Int)
-    /// The calls of the active function versions on the connected members, before format 8.
-    var functionFigures: [NodeID: [FunctionFigures]] { get }
     func currentTraffic() -> TrafficHistory
     /// The text of `/metrics`.
     func metricsPage() -> [UInt8]

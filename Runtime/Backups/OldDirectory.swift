@@ -1,7 +1,8 @@
 // Reads a data directory as a source of a restore, such as that of a surviving node.
 //
 // The directory's log is replayed first, as at any start, so that the last acknowledged writes are
-// included. The replay changes the directory but loses nothing, so it can be used again.
+// included. The replay changes the directory but loses nothing, so it can be used again. A
+// directory of an old format is replayed in a copy, so that its own release can still run on it.
 //
 // If the directory is damaged, its intact rows are first copied to a temporary directory. The
 // restore then cannot tell up to what time the data is complete.
@@ -29,23 +30,30 @@ struct OldDirectory {
 
     /// Merges all of this data directory's contents into the restore that `filling` is writing.
     ///
-    /// If the directory is damaged, its intact rows are first copied to the temporary directory
-    /// `scratch`, and merged from there.
+    /// If the directory is damaged or of an old format, it is first copied to the temporary
+    /// directory `scratch`, and merged from there.
     func copy(into filling: inout Refilling, scratch: String) throws -> Copied {
-        var isSafe: Bool = try !SuspectDirectory(path).needsSalvage()
-        if isSafe, SuspectDirectory(path).isMarked {
-            isSafe = (try? StorageChild.examine(path, format: StoreOptions().format)) != nil
-        }
-        if isSafe, let millis: UInt64 = try copy(from: path, into: &filling) {
-            return Copied(wholeMillis: millis)
-        }
+        let source: SuspectDirectory = SuspectDirectory(path)
         defer { try? BackupRun.remove(scratch) }
+        if try !source.needsSalvage() {
+            let whole: String = try source.copyIfOld(to: scratch) ? scratch : path
+            if !source.isMarked || (try? StorageChild.examine(whole, format: Format.newest)) != nil,
+                let millis: UInt64 = try copy(from: whole, isSalvaged: false, into: &filling)
+            {
+                return Copied(wholeMillis: millis)
+            }
+            try BackupRun.remove(scratch)
+        }
         let losses: [String] = try StorageChild.salvage(path, into: scratch)
-        _ = try copy(from: scratch, into: &filling)
+        _ = try copy(from: scratch, isSalvaged: true, into: &filling)
         return Copied(wholeMillis: nil, losses: losses)
     }
 
-    private func copy(from directory: String, into filling: inout Refilling) throws -> UInt64? {
+    private func copy(
+        from directory: String,
+        isSalvaged: Bool,
+        into filling: inout Refilling
+    ) throws -> UInt64? {
         let opened = try Store.open(directory: directory) { _ in }
         defer { _ = opened.store.close(deadlineMillis: 0) }
         let found: ClusterSecret? = try secret(opened.registers)
@@ -55,9 +63,9 @@ struct OldDirectory {
         let nodes: [NodeID] = [opened.nodeID] + opened.heldSet.entries.map(\.origin.node)
         guard found != nil || !filling.nodes.isDisjoint(with: nodes) else {
             throw StorageError.unsupported(
-                directory == path
-                    ? "\(path) belongs to no cluster: leave it out"
-                    : "\(path) has lost its cluster's secret: add a backup, or leave it out"
+                isSalvaged
+                    ? "\(path) has lost its cluster's secret: add a backup, or leave it out"
+                    : "\(path) belongs to no cluster: leave it out"
             )
         }
         for (name, bytes) in FunctionShelf(folder: path + "/functions").copied() {

@@ -17,7 +17,7 @@ package enum StorageChild {
     /// Verifies a possibly damaged data directory and replays its log, in a child process.
     ///
     /// - Returns: the database tables that had to be rebuilt.
-    package static func examine(_ directory: String, format: UInt64) throws(StorageError)
+    package static func examine(_ directory: String, format: UInt16) throws(StorageError)
         -> [String]
     {
         try run(["examine", directory, String(format)])
@@ -33,7 +33,7 @@ package enum StorageChild {
     /// lines to print and the exit code.
     package static func work(_ words: [String]) -> (lines: [String], code: Int32) {
         do throws(StorageError) {
-            if words.count == 3, words[0] == "examine", let format = UInt64(words[2]) {
+            if words.count == 3, words[0] == "examine", let format = UInt16(words[2]) {
                 return (try SuspectDirectory(words[1]).examine(format: format), 0)
             }
             guard words.count == 3, words[0] == "salvage" else {

@@ -67,8 +67,6 @@ package struct WitnessSeal: Sendable {
         testimony.encode(into: &out)
         held?.named.encode(into: &out)
         if held != nil { out.append(contentsOf: lock) }
-        // Older Quell releases read the hash appended here as part of the recovery key. They
-        // conclude that the key has changed and make a full backup, which is safe.
         if let earlierRuns = held?.earlierRuns { out.append(bigEndian: earlierRuns) }
         if held != nil, purges != 0 {
             out.append(1)

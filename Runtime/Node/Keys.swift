@@ -104,21 +104,20 @@ enum Keys {
 
     /// What a new cluster of these voters begins with.
     ///
-    /// - Parameter isFinalized: every voter runs this release: nothing is to be put back, so the
-    ///   newest formats are written from the beginning.
+    /// - Parameter format: the newest one that every voter runs.
     static func founding(
         _ config: Config,
         _ slots: [VoterSlot],
         _ clusterKey: ClusterKey,
-        isFinalized: Bool
+        format: UInt16
     ) throws(NodeFailure) -> [Register] {
         let admin = try adminKey(config)
         var settings: [Setting] = [
             .clusterSecret(sealed: clusterKey.seal(ClusterSecret.random())),
             .admin(publicKey: admin.publicKey, hash: admin.hash),
             .voters(VoterSet(generation: 1, slots: slots)),
+            .format(format),
         ]
-        if isFinalized { settings.append(.format(config.release.format)) }
         // Whoever founds the cluster may deploy to it; others are added later.
         if let key = deployerKey(config) {
             settings.append(.deployer(publicKey: key.publicKey, name: "first"))

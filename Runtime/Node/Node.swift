@@ -241,7 +241,7 @@ public enum Node {
         }
         giveMemoryBack()
         var options = StoreOptions()
-        options.format = UInt64(config.release.format)
+        options.format = config.release.format
         options.movesLog = !config.isCache
         options.provedBehindCount = Suppression.Limits.provedBehindCount
         options.mends = true

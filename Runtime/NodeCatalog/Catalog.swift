@@ -262,8 +262,8 @@ package final class Catalog: Sendable {
     /// The names of admin keys, retired or not, by the leading bits of their hash.
     let adminNames: [UInt64: String]
     package let voters: VoterSet?
-    /// The format that the cluster writes on its disks; nil until it was finalized once.
-    package let format: UInt16?
+    /// The format that the cluster was founded on or last finalized; 0 if no setting says so.
+    package let finalizedFormat: UInt16
     /// Under which marks are hashed for digests; nil until the cluster's secret is known.
     package let sketchKey: SketchKey?
     /// Signs statements; nil until the cluster's secret is known.
@@ -393,7 +393,7 @@ package final class Catalog: Sendable {
         adminRoles = builder.adminRoles
         adminNames = builder.adminNames
         voters = builder.voters
-        format = builder.format
+        finalizedFormat = builder.format
         sketchKey = builder.sketchKey
         receiptKeys = builder.receiptKeys
         notary = builder.receiptKeys.compactMap(\.notary).last
@@ -583,6 +583,9 @@ package final class Catalog: Sendable {
         return all
     }
 
+    /// The format in which the cluster runs; every node raises older data to `oldestLive` alone.
+    package var format: UInt16 { max(finalizedFormat, Format.oldestLive) }
+
     /// Whether the cluster is finalized at a format that has this feature.
     package func has(_ feature: Feature) -> Bool { feature.isAvailable(in: format) }
 
@@ -610,7 +613,7 @@ package struct CatalogBuilder {
     var adminRoles: [[UInt8]: AdminRole] = [:]
     var adminNames: [UInt64: String] = [:]
     var voters: VoterSet?
-    var format: UInt16?
+    var format: UInt16 = 0
     var sketchKey: SketchKey?
     var receiptKeys: [KnownReceiptKey] = []
     var keyLimits: [TenantID: [String: KeyLimits]] = [:]

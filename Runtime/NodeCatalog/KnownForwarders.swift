@@ -17,11 +17,12 @@ extension Catalog {
 
     /// Whether a tenant counts as forwarding everything to every provider.
     ///
-    /// Forwarders of earlier releases do not announce themselves, and a restore can lose an
-    /// announcement. Upgrades and restores both write the format's register again.
+    /// Before format 5 forwarders did not announce themselves, and a restore can lose an
+    /// announcement. `finalize` and restores write the format's register again; a start that raises
+    /// the data does not.
     package func assumesForwarder(of tenant: TenantID) -> Bool {
         let generation: UInt64? = registers[Setting.format(0).registerName]?.generation
-        guard !has(.forwarders) || generation != 1, registers(of: .forwarders(tenant)).isEmpty
+        guard finalizedFormat < 5 || generation != 1, registers(of: .forwarders(tenant)).isEmpty
         else { return false }
         return keys(of: tenant).contains {
             !$0.isRevoked && $0.scopes.union($0.asleep).contains(.changes)

@@ -1,21 +1,21 @@
 // The numbers that tell two builds apart (DESIGN 15).
 //
-//     format N     on disk and between nodes, one number: 2 to N are spoken, 1 to N are read
+//     format N     on disk and between nodes, one number: 9 to N are spoken, 1 to N are read
 //     finalize     the register `format` says N; only then is N written to disks
 //
-// Until then a node writes what it found, so the version before can be started again, and each link
+// Until then a node writes format 9, so that the release before can be started again, and each link
 // speaks the newest version that both ends know. Afterwards none speaks an older one.
 
 internal import Cluster
-internal import Storage
+internal import Suppression
 
 /// What this build is and what it understands.
 public enum Version {
     /// SemVer of the project.
-    public static let number = "0.9.0"
+    public static let number = "0.10.0"
     /// Format of both environments on disk; 1 to N are read.
     public static let disk = Int(Format.newest)
-    /// Frames between nodes; 2 to N are spoken.
+    /// Frames between nodes; 9 to N are spoken.
     public static let wire = Int(Message.newest)
     /// Functions' ABI.
     public static let abi = 1
@@ -48,18 +48,13 @@ public struct Release: Equatable, Sendable {
             format = UInt16(Version.disk)
             return
         }
-        guard let number = UInt16(text), (1...9).contains(number) else {
-            throw ConfigError("\(Release.variable): `\(text)` is no format from 1 to 9")
+        guard let number = UInt16(text), (Format.oldestLive...Format.newest).contains(number) else {
+            let known: String = "from \(Format.oldestLive) to \(Format.newest)"
+            throw ConfigError("\(Release.variable): `\(text)` is no format \(known)")
         }
         format = number
     }
 
-    /// Versions of the peer protocol that it speaks.
-    ///
-    /// - Parameter finalized: what the cluster's register `format` says; nil before the first.
-    package func speaks(in finalized: UInt16?) -> ClosedRange<UInt16> {
-        // Release 0.1.0 also spoke version 1; a process that plays it does the same.
-        let oldest: UInt16 = min(UInt16(Format.firstReleased), format - 1)
-        return min(max(finalized ?? 1, 1, oldest), format)...format
-    }
+    /// Versions of the peer protocol that it speaks in a cluster of this format.
+    package func speaks(in cluster: UInt16) -> ClosedRange<UInt16> { min(cluster, format)...format }
 }

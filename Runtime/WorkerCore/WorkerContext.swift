@@ -105,7 +105,7 @@ package final class WorkerContext {
         self.functions = functions
         cache =
             config.isCache ? LoopCache(loop: index, node, metrics, config.cacheBounds, clock) : nil
-        cache?.adopt(format: catalog.format, eras: catalog.eras)
+        cache?.adopt(catalog.eras)
         self.view = view
         self.catalog = catalog
         self.view.adopt(catalog)
@@ -119,7 +119,7 @@ package final class WorkerContext {
         functions.adopt(newer)
         catalog = newer
         view.adopt(newer)
-        cache?.adopt(format: newer.format, eras: newer.eras)
+        cache?.adopt(newer.eras)
     }
 
     /// The clocks, read now.

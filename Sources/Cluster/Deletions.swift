@@ -1,6 +1,6 @@
 // Which tenants, streams and topics are deleted, and what deletes or restores one.
 //
-//     topic/T/S/P                      final: deleted permanently, as before format 5
+//     topic/T/S/P                      final: deleted permanently
 //     topic/T/S/P/deletion/ID          one deletion; final once it has been undone
 //     erased/T                         the tenant is deleted permanently
 //
@@ -84,7 +84,7 @@ public struct Deletions: Sendable {
 
     /// A rule that the simulator leaves out, to show that it notices.
     enum Bug: CaseIterable, Sendable {
-        case permanentDeletionRestored, erasedTenantRestored, restorableBeforeFinalize
+        case permanentDeletionRestored, erasedTenantRestored
         case restoresWithoutLease, reusesIDWithoutLease, repeatReusesID, retryOmitsRestoration
         case restorationUndoesUnseen
     }
@@ -134,19 +134,15 @@ public struct Deletions: Sendable {
     /// - Parameters:
     ///   - request: what the admin asks for.
     ///   - own: the setting that creates the item.
-    ///   - format: the cluster's format, as this node knows it.
     ///   - isCurrent: the node has every setting that was acknowledged before the request.
     /// - Returns: the next step.
-    public func step(_ request: Request, of own: Setting, format: UInt16?, isCurrent: Bool) -> Step
-    {
+    public func step(_ request: Request, of own: Setting, isCurrent: Bool) -> Step {
         guard let item = TenantItem(createdBy: own) else { return .refuse }
         let entry: Entry = entries[item] ?? Entry()
-        let canRestore: Bool =
-            Feature.restoring.isAvailable(in: format) || bug == .restorableBeforeFinalize
         switch request {
         case .erase: return .write([(own, final: true), (.erased(item.tenant), final: true)])
         case .delete(let id):
-            guard canRestore, !entry.isPermanent else { return .write([(own, final: true)]) }
+            guard !entry.isPermanent else { return .write([(own, final: true)]) }
             // A repeat is a new deletion too: a restoration of the known ones may be on its way.
             guard let newest = entry.active.max(),
                 entry.active.count >= activeLimit || bug == .repeatReusesID
@@ -157,9 +153,7 @@ public struct Deletions: Sendable {
             if entry.isPermanent { return .refuse }
             // Creating an item that this node has never heard of restores nothing.
             guard entry.isCreated else { return .write([(own, final: false)]) }
-            guard isCurrent || !canRestore || bug == .restoresWithoutLease else {
-                return .waitForLease
-            }
+            guard isCurrent || bug == .restoresWithoutLease else { return .waitForLease }
             // Only this node may have the last restoration, if no majority acknowledged it.
             let repeatedCount: Int = bug == .retryOmitsRestoration ? 0 : Limits.deletionsCount
             let ids: [UInt64] = entry.active.sorted() + entry.undone.sorted().suffix(repeatedCount)

@@ -109,19 +109,3 @@ public enum Message: Equatable, Sendable {
     /// Of the exchange of counts; the Core ignores it.
     case counts(CountMessage)
 }
-
-extension Message {
-    /// The first version of the protocol that has it; to a peer that speaks an older one it is not
-    /// said, which would end the link.
-    public var firstVersion: UInt16 {
-        switch self {
-        case .rollout, .relay: 2
-        case .clock: 3
-        case .history: Feature.historyRepair.firstFormat
-        case .departure: Feature.departures.firstFormat
-        case .repair(_, let message): message.firstVersion
-        case .counts: Feature.counts.firstFormat
-        default: 1
-        }
-    }
-}

@@ -11,9 +11,8 @@ public import Suppression
 
 extension Message {
     static let version: UInt8 = 1
-    /// The newest version of the protocol. Who speaks to a peer of an older one says less
-    /// (`firstVersion`).
-    public static let newest: UInt16 = 9
+    /// The newest version of the protocol.
+    public static let newest: UInt16 = Format.newest
 
     /// Appends the whole message.
     ///
@@ -51,16 +50,14 @@ extension Message {
             wanted.encode(into: &out)
         case .page(let page):
             out.append(8)
-            page.encode(into: &out, isBrief: version >= 2)
+            page.encode(into: &out)
         case .prepare, .promised, .accept, .accepted, .declined, .doubted:
             encodeChoice(into: &out)
         case .clock(let nanos, let heardNanos, let wallMillis):
             out.append(15)
             out.append(bigEndian: nanos)
             out.append(bigEndian: heardNanos)
-            if wallMillis > 0, Feature.majorityClock.isAvailable(in: version) {
-                out.append(bigEndian: wallMillis)
-            }
+            if wallMillis > 0 { out.append(bigEndian: wallMillis) }
         case .relay(let message): message.encode(into: &out)
         case .departure(let message): message.encode(into: &out)
         case .repair(let conversation, let message): message.encode(conversation, into: &out)
@@ -85,15 +82,15 @@ extension Message {
         case RepairMessage.kinds, RepairMessage.mendingKinds:
             let conversation = try cursor.u32(bytes)
             self = .repair(conversation, try RepairMessage(kind: kind, bytes, at: &cursor))
-        case HistoryMessage.kinds where Feature.historyRepair.isAvailable(in: version):
+        case HistoryMessage.kinds:
             let number = try cursor.u32(bytes)
             self = .history(number, try HistoryMessage(kind: kind, bytes, at: &cursor))
-        case DepartureMessage.kinds where Feature.departures.isAvailable(in: version):
+        case DepartureMessage.kinds:
             self = .departure(try DepartureMessage(kind: kind, bytes, at: &cursor))
         case RolloutMessage.kinds:
             self = .rollout(try RolloutMessage(kind: kind, bytes, at: &cursor))
         case RelayMessage.kinds: self = .relay(try RelayMessage(kind: kind, bytes, at: &cursor))
-        case CountMessage.kinds where Feature.counts.isAvailable(in: version):
+        case CountMessage.kinds:
             self = .counts(try CountMessage(kind: kind, bytes, at: &cursor))
         case 1: self = .changes(try cursor.changes(bytes))
         case 2:
@@ -113,12 +110,12 @@ extension Message {
             let wanted = try cursor.heldSet(bytes)
             guard !wanted.isEmpty else { throw .malformed }
             self = .pull(number: number, wanted: wanted, after: after)
-        case 8: self = .page(try Page(bytes, at: &cursor, isBrief: version >= 2))
+        case 8: self = .page(try Page(bytes, at: &cursor))
         case 15:
             let nanos = try cursor.u64(bytes, below: Limits.clockNanosEnd)
             let heardNanos = try cursor.u64(bytes, below: Limits.clockNanosEnd)
             var wallMillis: UInt64 = 0
-            if cursor.offset < bytes.count, Feature.majorityClock.isAvailable(in: version) {
+            if cursor.offset < bytes.count {
                 wallMillis = try cursor.u64(bytes, below: Limits.wallMillisEnd)
                 guard wallMillis > 0 else { throw .malformed }
             }
@@ -184,7 +181,7 @@ extension Confirmation {
 }
 
 extension Page {
-    func encode(into out: inout [UInt8], isBrief: Bool) {
+    func encode(into out: inout [UInt8]) {
         out.append(bigEndian: number)
         out.append(isLast ? 1 : 0)
         out.append(optional: reached)
@@ -194,7 +191,7 @@ extension Page {
             switch entry {
             case .merged(let merged):
                 out.append(1)
-                merged.encode(into: &out, isBrief: isBrief)
+                merged.encode(into: &out)
             case .change(let change):
                 out.append(2)
                 out.append(change: change)
@@ -202,11 +199,7 @@ extension Page {
         }
     }
 
-    init(
-        _ bytes: Span<UInt8>,
-        at cursor: inout ByteCursor,
-        isBrief: Bool
-    ) throws(DecodeError) {
+    init(_ bytes: Span<UInt8>, at cursor: inout ByteCursor) throws(DecodeError) {
         number = try cursor.u64(bytes)
         isLast = try cursor.flag(bytes)
         reached = try cursor.optionalDot(bytes)
@@ -218,10 +211,7 @@ extension Page {
         var entries: [PageEntry] = []
         for _ in 0..<count {
             switch try cursor.u8(bytes) {
-            case 1:
-                let strict = isBrief
-                let merged = try Merged(bytes, at: &cursor, isBrief: isBrief, isStrict: strict)
-                entries.append(.merged(merged))
+            case 1: entries.append(.merged(try Merged(bytes, at: &cursor, isStrict: true)))
             case 2: entries.append(.change(try cursor.change(bytes)))
             default: throw .malformed
             }

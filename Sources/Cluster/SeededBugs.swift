@@ -213,8 +213,6 @@ public struct SeededBugs: Equatable, Sendable {
         case domainIsLiteralAddress
         /// Domain rules are permitted before the setting that makes checks read them is durable.
         case enabledInOneStep
-        /// Domain rules are enabled while nodes of the previous release are running.
-        case enabledBeforeFinalize
         /// A cache node allows although its entry for the domain is not fresh.
         case cacheIgnoresDomainAge
         /// A repeated opt-out is acknowledged without a new write, although a consent removed it.

@@ -47,22 +47,16 @@ package struct SettingOrder: Sendable {
     }
 
     /// The generation of the write that follows generation `known`; nil if no number is left.
-    ///
-    /// Before format 8, nodes of earlier releases may still count by one. Their commands would
-    /// lose against every failed write that is numbered by the clock.
     package func generation(
         of name: [UInt8],
         after known: UInt64,
         in eras: Eras,
-        format: UInt16?,
         nowMillis: UInt64
     ) -> UInt64? {
         var next: UInt64 = bug == .knownIgnored ? 1 : known + 1
         // The voters also write a function's setting, and only below 2^32.
         if !name.starts(with: "function/".utf8) {
-            let usesClock: Bool =
-                Feature.settingOrder.isAvailable(in: format) && name != Setting.votersName
-                && bug != .clockIgnored
+            let usesClock: Bool = name != Setting.votersName && bug != .clockIgnored
             let startMillis: UInt64 = UInt64(eras.latest?.era.number ?? 0) * 1_000
             let ageMillis: UInt64 = usesClock ? nowMillis - min(nowMillis, startMillis) : 0
             let room: UInt64 = UInt64.max - eras.base

@@ -18,8 +18,8 @@ public struct StoreOptions: Sendable {
     public var stateMapBytes = Limits.stateMapBytes
     /// The hard bound of the log's size, and address space for `log.mdb`.
     public var logMapBytes = Limits.logMapBytes
-    /// Where the format allows it the log moves into segments, which are made ahead of need and
-    /// take 32 MiB; false for a node that logs next to nothing.
+    /// The log moves into segments, which are made ahead of need and take 32 MiB; false for a node
+    /// that logs next to nothing.
     public var movesLog = true
     /// For tests: bytes of a segment of the log, whole blocks.
     var segmentBytes = Limits.segmentBytes
@@ -27,8 +27,6 @@ public struct StoreOptions: Sendable {
     public var wallMillis: @Sendable () -> UInt64 = { wallClockMillis() }
     /// The newest format that this version reads and, once it is told to, writes.
     public var format = Format.newest
-    /// The format of a new directory, whose node may join a cluster that still runs release 0.1.0.
-    var firstFormat: UInt64 = Format.firstReleased
     /// Lines of the smallest recipient filter.
     public var filterLines = Limits.filterLinesCount
     /// The size of the `DenialTable`; 0 for none.
@@ -162,17 +160,14 @@ public final class Store: Sendable {
             lingerMillis: options.lingerMillis
         )
         let outlet = Outlet(sink)
-        let (state, log, format) = (opening.state, opening.log, opening.formats.log)
+        let (state, log) = (opening.state, opening.log)
         let lastStored = checkpoint.watermark
-        let mayMove = options.movesLog
         let lastKeyed = segments == nil ? nil : try log.extremes()?.upperBound ?? 0
         let writer = try Worker {
             var writer = LogWriter(
                 log,
-                format: format,
                 segments: segments,
                 lastKeyed: lastKeyed ?? .max,
-                mayMove: mayMove,
                 queue: queue,
                 handover: handover,
                 outlet: outlet,
@@ -218,7 +213,7 @@ public final class Store: Sendable {
 
     deinit { _ = close(deadlineMillis: 0) }
 
-    /// Opens a data directory, creating it when missing, and replays its log.
+    /// Opens a data directory, creating it when missing, raises an old format, and replays its log.
     ///
     /// The new epoch is on the disk before this returns.
     /// - Parameters:
@@ -311,7 +306,7 @@ public final class Store: Sendable {
             restored: restored,
             isCopied: opening.isCopied,
             isJoining: opening.isJoining,
-            format: min(opening.formats.state, opening.formats.log),
+            format: opening.format,
             notes: notes,
             heldSet: checkpoint.held,
             registers: registers,

@@ -197,7 +197,7 @@ public struct Change: Equatable, Sendable {
     static let version: UInt8 = 1
 
     /// Appends the whole change.
-    public func encode(into out: inout [UInt8], isBrief: Bool = false) {
+    public func encode(into out: inout [UInt8]) {
         out.append(Change.version)
         out.append(kind)
         dot.encode(into: &out)
@@ -229,7 +229,7 @@ public struct Change: Equatable, Sendable {
             out.append(field: evidence)
         case .register(let register): register.encode(into: &out)
         case .list(let list): list.encode(into: &out)
-        case .merged(let merged): merged.encode(into: &out, isBrief: isBrief)
+        case .merged(let merged): merged.encode(into: &out)
         case .holds(let set): set.encode(into: &out)
         case .own(let note): note.encode(into: &out)
         case .refs(let refs): refs.encode(into: &out)

@@ -73,11 +73,9 @@ public struct Merged: Equatable, Sendable {
     }
 
     /// Appends form, state and dots.
-    ///
-    /// - Parameter isBrief: form 3 may be used.
-    public func encode(into out: inout [UInt8], isBrief: Bool = false) {
+    public func encode(into out: inout [UInt8]) {
         switch content {
-        case .mark(let key, let mark) where isBrief && namesItsDots:
+        case .mark(let key, let mark) where namesItsDots:
             out.append(3)
             key.encode(into: &out)
             return mark.encode(into: &out)
@@ -95,18 +93,15 @@ public struct Merged: Equatable, Sendable {
 
     /// Reads what `encode` wrote; dots of nobody are refused.
     ///
-    /// - Parameters:
-    ///   - isBrief: form 3 may be there.
-    ///   - isStrict: and is, wherever it could be: a message has one spelling, a log has records of
-    ///     before.
+    /// - Parameter isStrict: requires form 3 wherever it is possible. A message has one spelling,
+    ///   but a log of format 1 has only form 1.
     public init(
         _ bytes: Span<UInt8>,
         at cursor: inout ByteCursor,
-        isBrief: Bool = true,
         isStrict: Bool = false
     ) throws(DecodeError) {
         let form = try cursor.u8(bytes)
-        if form == 3, isBrief {
+        if form == 3 {
             let key = try MarkKey(bytes, at: &cursor)
             let mark = try Mark(bytes, at: &cursor)
             content = .mark(key, mark)

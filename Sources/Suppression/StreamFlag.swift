@@ -1,6 +1,6 @@
 // The settings that a stream has on or off. Everything about one follows from its entry here: its
 // stored form, admin routes, OpenAPI description, audit entry, key in a settings file and deletion
-// by a purge. Cluster's Feature.swift names the data format that it needs.
+// by a purge.
 
 #if !hasFeature(Embedded)
     /// A setting of a stream, by its name in routes, JSON, settings files and storage.

@@ -309,7 +309,6 @@ extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
     func publishedUnready(forOptOuts: Bool) -> Unready? { forOptOuts ? nil : unready }
     func stalenessNanos(now: UInt64) -> UInt64? { nil }
     func counts() -> (marks: Int, owed: Int, probations: Int) { (0, 0, 0) }
-    var functionFigures: [NodeID: [FunctionFigures]] { [:] }
 
     func currentTraffic() -> TrafficHistory { TrafficHistory() }
     func metricsPage() -> [UInt8] { [] }

@@ -115,7 +115,7 @@ private struct HistoryPair {
             Message.history(number, message).encode(into: &out)
             bytes += out.count
             let decoded = try Message(decoding: out.span)
-            #expect(decoded == .history(number, message) && decoded.firstVersion == 4)
+            #expect(decoded == .history(number, message))
             if losesMessages { return }
             nodes[1 - at].machine.received(message, number: number, from: NodeID(raw: UInt64(at)))
         case .checkpoint: node.checkpointed = node.committed

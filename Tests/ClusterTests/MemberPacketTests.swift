@@ -107,16 +107,20 @@ struct MemberPacketTests {
             )
             #expect(packet.held == (kind == .ping || kind == .ack ? 0x0102_0304_0506_0708 : nil))
             #expect(try read(packet) == packet)
-            var older: [UInt8] = []
-            packet.encode(into: &older, version: 1)
-            #expect(older[0] == 1)
-            let told = try MemberPacket(decoding: older.span)
-            #expect(told.held == nil && told.records == packet.records)
-            #expect(told.hash == 3 && told.number == packet.number)
-            guard packet.held == nil else { continue }
+            var bytes: [UInt8] = []
+            packet.encode(into: &bytes)
+            #expect(bytes[0] == (packet.held == nil ? 1 : 2))
+            guard packet.held == nil else {
+                // Release 0.9.0 probes a node to which it has no connection in version 1.
+                let older: [UInt8] = [1] + bytes[1..<22] + bytes[30...]
+                let told = try MemberPacket(decoding: older.span)
+                #expect(told.held == nil && told.records == packet.records)
+                #expect(told.hash == 3 && told.number == packet.number)
+                continue
+            }
             // A kind that has no such field, in the version that has it.
-            older[0] = 2
-            #expect(error(older) == .malformed)
+            bytes[0] = 2
+            #expect(error(bytes) == .malformed)
         }
     }
 

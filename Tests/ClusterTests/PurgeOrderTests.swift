@@ -178,7 +178,6 @@ struct PurgeOrderTests {
         let bytes: [UInt8] = encoded
         #expect(Array(bytes[24...]) == (ordersHash == 0 ? [4] : [12, 0, 0, 0, 0, 0, 0, 0, 77]))
         #expect(RepairMessage.open(state).encodedBytes == bytes.count)
-        #expect(message.firstVersion == (ordersHash == 0 ? 4 : 7))
         #expect(try Message(decoding: bytes.span) == message)
     }
 }

@@ -158,10 +158,8 @@ private func decide(_ changes: [Change], stored: Mark? = Mark()) -> HandoverDeci
             message.encode(into: &bytes)
             let cut: [UInt8] = Array(bytes.dropLast())
             let read: Message = try Message(decoding: bytes.span)
-            let older: Message? = try? Message(decoding: bytes.span, version: 3)
             let short: Message? = try? Message(decoding: cut.span)
-            #expect(read == message && message.firstVersion == 4)
-            #expect(older == nil && short == nil)
+            #expect(read == message && short == nil)
         }
     }
 }

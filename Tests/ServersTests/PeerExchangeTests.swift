@@ -1,5 +1,5 @@
 // What fresh keys are for, with real recordings: the cluster's key opens none of them, nobody in
-// the middle can have them left out, and releases without them are spoken to until that ends.
+// the middle can have them left out, and the release before is spoken to until that ends.
 
 import EventLoop
 import Suppression
@@ -29,12 +29,11 @@ private final class Recording {
     private let relay: Relay
     private var fromAcceptor: [UInt8] = []
 
-    /// - Parameter highest: the newest version that both speak.
     /// - Throws: what the loop says where there is no socket.
-    init(highest: UInt16) throws {
+    init() throws {
         rig = try PeerRig()
-        dialer = try rig.node(2, describe: { $0.protocolRange = 1...highest })
-        acceptor = try rig.node(1, describe: { $0.protocolRange = 1...highest })
+        dialer = try rig.node(2)
+        acceptor = try rig.node(1)
         relay = try rig.relay(to: acceptor)
         relay.change = { [unowned self] isDialer, bytes in
             if !isDialer { fromAcceptor += bytes }
@@ -47,7 +46,7 @@ private final class Recording {
     }
 
     /// What the cluster's key makes of the recording: whose it is, then the first frame of either
-    /// side and a packet beside them, by the keys of version 2.
+    /// side and a packet beside them, by keys that rest on it alone.
     func opened() throws -> (names: [[UInt8]], bodies: Int) {
         let first = try #require(try hello(relay.fromDialer))
         let second = try #require(try hello(fromAcceptor, answering: first.random))
@@ -80,26 +79,23 @@ private final class Recording {
 }
 
 @Suite struct PeerExchangeTests {
-    @Test(
-        "a stolen cluster key tells who spoke, and opens no frame and no packet since version 3",
-        arguments: [(UInt16(2), 3), (3, 0)]
-    )
-    func stolen(highest: UInt16, bodies: Int) throws {
-        let recording = try Recording(highest: highest)
+    @Test("a stolen cluster key tells who spoke, and opens no frame and no packet")
+    func stolen() throws {
+        let recording = try Recording()
         let opened = try recording.opened()
         #expect(opened.names == [Array("n2".utf8), Array("n1".utf8)])
-        #expect(opened.bodies == bodies)
+        #expect(opened.bodies == 0)
         recording.rig.close()
     }
 
     @Test(
-        "a release without fresh keys and one with them link, whoever dials",
-        arguments: [(UInt16(2), UInt16(3)), (3, 2), (3, 3)]
+        "this release and the one before link, whoever dials",
+        arguments: [(UInt16(9), UInt16(10)), (10, 9), (10, 10)]
     )
     func releases(dialing: UInt16, accepting: UInt16) throws {
         let rig = try PeerRig()
-        let a = try rig.node(1, describe: { $0.protocolRange = dialing - 1...dialing })
-        let b = try rig.node(2, describe: { $0.protocolRange = accepting - 1...accepting })
+        let a = try rig.node(1, describe: { $0.protocolRange = 9...dialing })
+        let b = try rig.node(2, describe: { $0.protocolRange = 9...accepting })
         try rig.dial(a, b)
         rig.until { a.link != nil && b.link != nil }
         #expect(a.send([1]) && b.send([2]))
@@ -114,7 +110,7 @@ private final class Recording {
     func downgrade() throws {
         let rig = try PeerRig()
         let a = try rig.node(1)
-        let before = try rig.node(2, describe: { $0.protocolRange = 1...2 })
+        let before = try rig.node(2, describe: { $0.protocolRange = 9...9 })
         let first = try rig.relay(to: a)
         try before.server?.dial(host: "127.0.0.1", port: first.port)
         rig.until { a.link != nil && before.link != nil }
@@ -141,19 +137,19 @@ private final class Recording {
     func required() throws {
         let rig = try PeerRig()
         let a = try rig.node(1)
-        let before = try rig.node(2, describe: { $0.protocolRange = 1...2 })
+        let before = try rig.node(2, describe: { $0.protocolRange = 9...9 })
         let same = try rig.node(3)
         try rig.dial(before, a)
         try rig.dial(same, a)
         rig.until { a.linked.count == 2 && before.link != nil && same.link != nil }
-        a.server?.require(2)
-        #expect(a.server?.identity.protocolRange == 2...3)
         a.server?.require(9)
-        #expect(a.server?.identity.protocolRange == 3...3)
-        rig.until { a.ends == [.otherProtocol(1...2)] && before.ends == [.farewell(.leaving)] }
+        #expect(a.server?.identity.protocolRange == 9...10)
+        a.server?.require(12)
+        #expect(a.server?.identity.protocolRange == 10...10)
+        rig.until { a.ends == [.otherProtocol(9...9)] && before.ends == [.farewell(.leaving)] }
         rig.wait(milliseconds: 6_000, step: 100) { !before.failures.isEmpty }
-        #expect(before.failures.first == .otherProtocol(3...3))
-        #expect(a.failures.first == .otherProtocol(1...2))
+        #expect(before.failures.first == .otherProtocol(10...10))
+        #expect(a.failures.first == .otherProtocol(9...9))
         #expect(a.linked.count == 2 && same.link != nil)
         rig.close()
     }

@@ -220,7 +220,7 @@ final class PeerRig: Turn {
             region: [],
             clusterID: 0xC0FFEE,
             holdsAll: true,
-            protocolRange: 2...3,
+            protocolRange: 9...10,
             address: Array("127.0.0.1:1".utf8)
         )
         describe(&identity)

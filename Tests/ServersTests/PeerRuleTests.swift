@@ -11,6 +11,8 @@ private final class Member: StreamOwner {
     let identity: PeerIdentity
     private let secret = PeerSecret(bytes: PeerRig.key)
     private let random = HandshakeRandom.fresh()
+    private let exchange = PeerExchange()
+    private var said: [UInt8] = []
     private var got: [UInt8] = []
     private var cipher: PeerCipher?
     private var counter: UInt64 = 0
@@ -23,7 +25,9 @@ private final class Member: StreamOwner {
 
     func streamConnected(_ stream: Stream) {
         stream.startReading()
-        let hello = PeerHello.sealed(identity, under: secret, random: random)
+        let key = exchange.publicKey
+        let hello = PeerHello.sealed(identity, under: secret, random: random, publicKey: key)
+        said = hello
         stream.write(hello.span)
     }
 
@@ -35,7 +39,14 @@ private final class Member: StreamOwner {
             let keys = PeerKeys(current: secret)
             let hello = try PeerHello.read(bytes.span, keys: keys, answering: random)
             guard let hello else { return }
-            cipher = PeerSchedule(secret: secret, dialer: random, acceptor: hello.random)
+            let heard = Array(bytes.prefix(hello.count))
+            let key = try exchange.joined(
+                secret,
+                with: hello.publicKey,
+                dialer: said,
+                acceptor: heard
+            )
+            cipher = PeerSchedule(secret: key, dialer: random, acceptor: hello.random)
                 .cipher(.frames, .fromDialer, sender: identity.origin)
         } catch {
             Issue.record("\(error)")
@@ -62,8 +73,6 @@ private final class Member: StreamOwner {
         let node = try rig.node(5)
         var identity = try #require(node.server).identity
         identity.node = NodeID(raw: 1)
-        // As the release before, whose frames rest on the cluster's key alone.
-        identity.protocolRange = 1...2
         let member = Member(identity)
         let stream = try Stream.connect(
             on: rig.loop,

@@ -20,9 +20,10 @@ private let identity = PeerIdentity(
     region: Array("eu".utf8),
     clusterID: 0xC0FFEE,
     holdsAll: true,
-    protocolRange: 1...2,
+    protocolRange: 9...10,
     address: Array("127.0.0.1:8103".utf8)
 )
+private let publicKey = Array(UInt8(32)..<64)
 private let schedule = PeerSchedule(secret: secret, dialer: dialer, acceptor: acceptor)
 
 private func hex(_ bytes: [UInt8]) -> String {
@@ -55,22 +56,37 @@ private func other(_ change: (inout PeerIdentity) -> Void) -> PeerIdentity {
 }
 
 @Suite struct PeerHelloTests {
-    let first = PeerHello.sealed(identity, under: secret, random: dialer)
-    let second = PeerHello.sealed(identity, under: secret, random: acceptor, answering: dialer)
+    let first = PeerHello.sealed(identity, under: secret, random: dialer, publicKey: publicKey)
+    let second = PeerHello.sealed(
+        identity,
+        under: secret,
+        random: acceptor,
+        answering: dialer,
+        publicKey: publicKey
+    )
+
+    @Test("a hello without a fresh key, as release 0.1.0 sends it, is refused by its versions")
+    func keyless() {
+        let old = other { $0.protocolRange = 1...2 }
+        let hello = PeerHello.sealed(old, under: secret, random: dialer, publicKey: [])
+        #expect(throws: PeerEnd.otherProtocol(1...2)) { try read(hello) }
+    }
 
     @Test("both hellos are these bytes, and open to what was said")
     func vector() throws {
         #expect(
             hex(first)
-                == "514c4b3150785efa11111111111111112222222222222222004abfbf6fe57f91c09e1ce9db746a"
-                + "0ea135a71ef04befd383f17fae666103a9463b13d03896735acd4c508e9e900b78b44f89c8e414"
-                + "7a70931b8e7ea12d687f49201bee0bddbf872f05f81f"
+                == "514c4b3150785efa11111111111111112222222222222222006abfbf6fe57f91c09e1ce9db746a"
+                + "0ea135a71ef04befd383f17fae6e610ba9463b13d03896735acd4c508e9e900b78b44f89c8e414"
+                + "7a70931b8e7e221fcf86509a89b724676437747d3ae0d52f756aed43f6a15821669bf7314980e2"
+                + "9c3a18940224cf5aa20c8effe606b3"
         )
         #expect(
             hex(second)
-                == "514c4b3150785efa33333333333333334444444444444444004a5bc4b102e8bb08dc8f4025cdf6"
-                + "b25e98077ff9150ee001fa87cf3174ebab09c9a451628b66ab6bfa253592f57b5f32e9a5f25329"
-                + "260817732589db79034ab420bcd834cfafae6e795f1d"
+                == "514c4b3150785efa33333333333333334444444444444444006a5bc4b102e8bb08dc8f4025cdf6"
+                + "b25e98077ff9150ee001fa87cf3974e3ab09c9a451628b66ab6bfa253592f57b5f32e9a5f25329"
+                + "260817732589cd96e0fbf10c0bce65e04e6e8822b8486f5aca8267e640428055d7e4709cb3139d"
+                + "88cd5bd91ad676b842a8d747244a06"
         )
         #expect(try read(first)?.identity == identity)
         #expect(try read(first)?.count == first.count)
@@ -147,8 +163,8 @@ private func other(_ change: (inout PeerIdentity) -> Void) -> PeerIdentity {
             (other { _ in }, nil),
             (other { $0.clusterID = 1 }, .otherCluster),
             (other { $0.clusterID = 0 }, nil),
-            (other { $0.protocolRange = 3...4 }, .otherProtocol(3...4)),
-            (other { $0.protocolRange = 2...4 }, nil),
+            (other { $0.protocolRange = 11...12 }, .otherProtocol(11...12)),
+            (other { $0.protocolRange = 10...12 }, nil),
             (other { $0.node = identity.node }, .ourselves),
             (
                 other {
@@ -160,9 +176,19 @@ private func other(_ change: (inout PeerIdentity) -> Void) -> PeerIdentity {
         for (peer, why) in cases {
             #expect(identity.refusal(of: peer) == why)
             let theirs = peer.refusal(of: identity)
-            #expect(theirs == (why == .otherProtocol(3...4) ? .otherProtocol(1...2) : why))
+            #expect(theirs == (why == .otherProtocol(11...12) ? .otherProtocol(9...10) : why))
         }
-        #expect(identity.agreed(with: other { $0.protocolRange = 2...4 }) == 2)
+        #expect(identity.agreed(with: other { $0.protocolRange = 10...12 }) == 10)
+    }
+
+    @Test("a member that still offers an old version is refused, unless it is empty or a cache")
+    func unfinalized() {
+        var peer = other { $0.protocolRange = 8...9 }
+        #expect(identity.refusal(of: peer) == .otherProtocol(8...9))
+        peer.holdsAll = false
+        #expect(identity.refusal(of: peer) == nil)
+        (peer.holdsAll, peer.clusterID) = (true, 0)
+        #expect(identity.refusal(of: peer) == nil)
     }
 }
 

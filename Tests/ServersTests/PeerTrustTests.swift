@@ -39,12 +39,12 @@ private func secret(_ byte: UInt8) -> PeerSecret {
         let rig = try PeerRig()
         let a = try rig.node(1)
         let b = try rig.node(2, describe: { $0.clusterID = 1 })
-        let c = try rig.node(3, describe: { $0.protocolRange = 4...9 })
+        let c = try rig.node(3, describe: { $0.protocolRange = 11...12 })
         try rig.dial(a, b)
         rig.until { a.failures == [.otherCluster] && b.failures == [.otherCluster] }
         try rig.dial(c, a)
         rig.until {
-            c.failures == [.otherProtocol(2...3)] && a.failures.last == .otherProtocol(4...9)
+            c.failures == [.otherProtocol(9...10)] && a.failures.last == .otherProtocol(11...12)
         }
         #expect(a.linked.isEmpty && b.linked.isEmpty && c.linked.isEmpty)
         rig.close()
@@ -97,7 +97,7 @@ private func secret(_ byte: UInt8) -> PeerSecret {
             try rig.node(2).server?.identity ?? a.linked[0].peer,
             under: PeerSecret(bytes: PeerRig.key),
             random: .fresh(),
-            exchange: PeerExchange()
+            publicKey: PeerExchange().publicKey
         )
         let (web, _) = try rig.stranger(at: a, Array("GET / HTTP/1.1\r\n\r\n".utf8))
         let (half, _) = try rig.stranger(at: a, Array(hello.prefix(60)))
@@ -130,20 +130,15 @@ private func secret(_ byte: UInt8) -> PeerSecret {
         rig.close()
     }
 
-    @Test(
-        "only an evicted node connects to hand over, and only where that is accepted",
-        arguments: [false, true],
-        [false, true]
-    )
-    func handover(isEvicted: Bool, isAccepted: Bool) throws {
+    @Test("only an evicted node connects to hand over", arguments: [false, true])
+    func handover(isEvicted: Bool) throws {
         let rig = try PeerRig()
         let a = try rig.node(1)
         let b = try rig.node(2, describe: { $0.isHandingOver = true })
         if isEvicted { a.server?.evict(b.node) }
-        a.server?.acceptsHandovers = isAccepted
         try rig.dial(b, a)
         rig.until { b.link != nil || !b.failures.isEmpty }
-        #expect(a.linked.count == (isEvicted && isAccepted ? 1 : 0))
+        #expect(a.linked.count == (isEvicted ? 1 : 0))
         rig.close()
     }
 

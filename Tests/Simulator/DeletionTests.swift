@@ -10,7 +10,7 @@ import Testing
 
 @testable import Cluster
 
-/// One cluster, from before the upgrade to format 5 until every message has arrived.
+/// One cluster, from its first request until every message has arrived.
 private struct DeletionHistory {
     private typealias Disk = [[UInt8]: Register]
 
@@ -44,7 +44,6 @@ private struct DeletionHistory {
     private var operations: [Operation] = []
     private var messages: [(operation: Int, register: Int, node: Int)] = []
     private var time: Int = 0
-    private var isFinalized: Bool = false
     private var fault: String?
 
     init(seed: UInt64, bug: Deletions.Bug?) {
@@ -57,16 +56,17 @@ private struct DeletionHistory {
 
     /// The first promise that the history breaks.
     mutating func violation() -> String? {
-        let finalizesAt: Int = dice.one(of: [0, 0, 0, 4])
         let own: Setting = dice.one(of: Self.items)
         for turn in 0..<12 {
             time += 1
             let node: Int = dice.below(disks.count)
-            if turn == finalizesAt { finalize(at: node) }
             switch dice.below(24) {
             case 0: request(.erase, of: Self.items[0], at: node)
             case 1: write([(Self.key, final: true)], .revoke, nil, at: node)
             case 2: write([(Self.key, final: false)], .other, nil, at: node)
+            // Stored data may hold a permanent deletion without an erasure.
+            case 3 where turn < 4:
+                write([(own, final: true)], .deletePermanently, .init(createdBy: own), at: node)
             case 3..<12: request(.delete(id: dice.bits()), of: own, at: node)
             default: request(.add, of: own, at: node)
             }
@@ -93,30 +93,23 @@ private struct DeletionHistory {
         return deletions
     }
 
-    private mutating func finalize(at node: Int) {
-        isFinalized = true
-        write([(.format(5), final: false)], .other, nil, at: node)
-        while dice.thousandths(900), !messages.isEmpty { deliver() }
-    }
-
     private mutating func request(
         _ request: Deletions.Request,
         of own: Setting,
         at node: Int,
         hasLease: Bool = false
     ) {
-        let format: UInt16 = disks[node][Setting.format(5).registerName] == nil ? 4 : 5
         let knewItem: Bool = disks[node][own.registerName] != nil
         let known: Deletions = deletions(on: disks[node])
-        switch known.step(request, of: own, format: format, isCurrent: hasLease) {
+        switch known.step(request, of: own, isCurrent: hasLease) {
         case .refuse: return
         case .waitForLease:
             disks[node].merge(durable) { $1.wins(over: $0) ? $1 : $0 }
             self.request(request, of: own, at: node, hasLease: true)
         case .write(let settings):
-            let deletion: Kind = request == .erase || format < 5 ? .deletePermanently : .delete
+            let deletion: Kind = request == .erase ? .deletePermanently : .delete
             write(settings, request == .add ? .add : deletion, TenantItem(createdBy: own), at: node)
-            operations[operations.count - 1].knewItem = knewItem && format == 5
+            operations[operations.count - 1].knewItem = knewItem
             operations[operations.count - 1].hadLease = hasLease
         }
     }
@@ -136,9 +129,6 @@ private struct DeletionHistory {
                 author: [],
                 signature: []
             )
-        }
-        if !isFinalized, registers.contains(where: \.isDeletion) {
-            fault = fault ?? "a node of the previous release would miss a deletion"
         }
         operations.append(
             Operation(

@@ -6,7 +6,6 @@ import Testing
 @testable import Cluster
 
 private let name: [UInt8] = Array("secret/x".utf8)
-private let format: UInt16 = Feature.settingOrder.firstFormat
 
 /// The commands of one seed; time is in milliseconds, and also serves as the lease clock.
 private struct Commands {
@@ -62,7 +61,6 @@ private struct Commands {
             of: name,
             after: disks[node].generation,
             in: Eras(),
-            format: format,
             nowMillis: now + skews[node]
         )
         let write: Write = (generation ?? 0, chance.next(), command)
@@ -92,20 +90,18 @@ private struct Commands {
     @Test("each seeded bug is found", arguments: SettingOrder.Bug.allCases)
     func seeded(bug: SettingOrder.Bug) { #expect(firstViolation(bug) != nil) }
 
-    @Test("the clock counts from the last restore, only in format 8, and never for a function")
+    @Test("the clock counts from the last restore, and never for a function")
     func generations() {
         let era: Era = Era(number: 1_800_000_000)
         var eras: Eras = Eras()
-        func next(_ name: [UInt8], in format: UInt16, at millis: UInt64) -> UInt64? {
-            SettingOrder()
-                .generation(of: name, after: 4, in: eras, format: format, nowMillis: millis)
+        func next(_ name: [UInt8], at millis: UInt64) -> UInt64? {
+            SettingOrder().generation(of: name, after: 4, in: eras, nowMillis: millis)
         }
-        #expect(next(name, in: format, at: 900) == 900)
-        #expect(next(name, in: format - 1, at: 900) == 5)
-        #expect(next(Setting.votersName, in: format, at: 900) == 5)
+        #expect(next(name, at: 900) == 900)
+        #expect(next(Setting.votersName, at: 900) == 5)
         eras.learn(.era(era, wholeMillis: 0))
-        #expect(next(name, in: format, at: 1_800_000_000_900) == era.base + 900)
-        #expect(next(name, in: format, at: 900) == era.base + 1)
-        #expect(next(Array("function/x".utf8), in: format, at: 1_800_000_000_900) == 5)
+        #expect(next(name, at: 1_800_000_000_900) == era.base + 900)
+        #expect(next(name, at: 900) == era.base + 1)
+        #expect(next(Array("function/x".utf8), at: 1_800_000_000_900) == 5)
     }
 }

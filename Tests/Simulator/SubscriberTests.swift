@@ -11,7 +11,7 @@ struct SubscriberTests {
         .exceptionSharedByReasons, .exceptionAnswersWideCheck, .undoHonoursExceptions,
         .exceptionSkipsFilter, .putRereadsRecords, .offSkippedWhenStopped,
         .liftsBeforeOptOutsDurable, .firstConsentInTopicRecord, .putLiftsAnyReason, .mailLinkLifts,
-        .domainIsLiteralAddress, .enabledInOneStep, .enabledBeforeFinalize, .cacheIgnoresDomainAge,
+        .domainIsLiteralAddress, .enabledInOneStep, .cacheIgnoresDomainAge,
     ]
 
     /// Where the search starts, for the bugs that the first seeds do not show.

@@ -36,8 +36,8 @@ final class Subscribers {
     let world: World
     let bugs: SeededBugs
     var wishes = Wishes()
-    /// Until then the last node runs the previous release, which reads no domain rules.
-    let finalizeNanos: UInt64
+    /// The operator enables domain rules no sooner than this.
+    private let enablingNanos: UInt64
     private var dice: Dice
     private var calls: [Call] = []
     private var versions: [Version] = []
@@ -55,7 +55,7 @@ final class Subscribers {
         world.acknowledgements = [:]
         bugs = SeededBugs(swarm.bugs)
         dice = Dice(seed: seed ^ 0x7072_6566)
-        finalizeNanos = dice.one(of: [0, 500, 3_000]) * millisecond
+        enablingNanos = dice.one(of: [0, 500, 3_000]) * millisecond
     }
 
     private static func person(_ number: Int) -> Person {
@@ -160,9 +160,9 @@ final class Subscribers {
 
     private func blockDomain(at shell: Shell) {
         guard stage(in: shell.disk.truth.registers) == .on else {
-            let format: UInt16 = world.now < finalizeNanos ? 3 : 4
-            let settings = DomainRules.steps(enabling: Self.tenant, format: format, bugs: bugs)
-            let steps: [[Draft]] = (settings ?? []).map { [.register(Self.register($0))] }
+            guard world.now >= enablingNanos else { return }
+            let settings = DomainRules.steps(enabling: Self.tenant, bugs: bugs)
+            let steps: [[Draft]] = settings.map { [.register(Self.register($0))] }
             return start(Call(shell: shell, life: shell.life, steps: steps))
         }
         let voters = world.shells.prefix(world.swarm.votersCount)

@@ -139,8 +139,7 @@ extension Subscribers {
                 }
             }
         }
-        let isOld: Bool = shell === world.shells.last && world.now < finalizeNanos
-        if !isOld, stage(in: shell.disk.truth.registers) > .off,
+        if stage(in: shell.disk.truth.registers) > .off,
             records(of: Self.domain, at: shell).ruling(on: Self.query(Self.domain, .any)).isStopped
         {
             wishes.domainDenialsCount += 1

@@ -94,6 +94,8 @@ final class Recorder: Sendable {
 var lazyOptions: StoreOptions {
     var options = StoreOptions()
     options.lingerMillis = 3_600_000
+    // As on a cache node; SegmentStoreTests covers the other log.
+    options.movesLog = false
     return options
 }
 

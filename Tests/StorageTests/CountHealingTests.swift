@@ -35,13 +35,20 @@ private final class CountingNode {
     private let opening: Opening
     var checkpoint: Checkpoint
 
-    init(_ changes: [Change], format: UInt64 = Format.newest) throws {
+    init(_ changes: [Change]) throws {
         scratch = try Scratch()
         opening = try Opening.begin(scratch.path, lazyOptions)
         state = opening.state
         checkpoint = Checkpoint(state, watermark: 0, held: HeldSet(), wallMillis: { 10_000 })
-        try checkpoint.raise(to: format)
         for change in changes { try merge([change]) }
+    }
+
+    /// Raises the state from format 7, in which retention left no trace.
+    func migrate() throws {
+        let transaction = try WriteTransaction(state.environment)
+        try transaction.delete(MetaName.countsExpired.key, in: state.tables.meta)
+        try transaction.migrate(from: 7, nowMillis: 10_000, state.tables)
+        try transaction.commit()
     }
 
     func merge(_ changes: [Change]) throws {
@@ -124,32 +131,36 @@ struct CountHealingTests {
         #expect(try node.count() == 1)
     }
 
-    @Test("a click that retention deleted does not count again", arguments: 0..<3, [false, true])
-    func expired(upgrade: Int, isPulled: Bool) throws {
-        let formats: [(deleted: UInt64, returned: UInt64)] = [(7, 7), (7, 8), (8, 8)]
+    @Test(
+        "a click that retention deleted does not count again",
+        arguments: [false, true],
+        [false, true]
+    )
+    func expired(isMigrated: Bool, isPulled: Bool) throws {
         let writes = [click(1), resubscribe(2, dot(1))]
-        let node = try CountingNode(writes, format: formats[upgrade].deleted)
+        let node = try CountingNode(writes)
         var expiry = Expiry(horizons: [person(1).tenant: [.unsubscribe: 9_000]])
         _ = try expiry.step(node.state, limit: 9)
         #expect(try node.rows(node.state.tables.events).isEmpty)
-        try node.checkpoint.raise(to: formats[upgrade].returned)
+        if isMigrated { try node.migrate() }
         if isPulled { try node.merge([pulled([click(1)])]) }
         try node.repair(from: try CountingNode(writes))
         #expect(try node.count() == 1)
     }
 
-    @Test("before format 8, repair counts a click that is still in effect")
-    func unfinalized() throws {
+    @Test("after the upgrade, repair counts a click that is still in effect")
+    func inEffect() throws {
         let writes = [click(1), click(2, isFirst: false)]
-        let node = try CountingNode([pulled(writes)], format: 7)
+        let node = try CountingNode([pulled(writes)])
+        try node.migrate()
         try node.repair(from: try CountingNode(writes))
         #expect(try node.count() == 1)
     }
 
     @Test("after the upgrade, a pulled click counts although its removal arrived before it")
     func removedBeforePull() throws {
-        let node = try CountingNode([click(1), resubscribe(2, dot(1))], format: 7)
-        try node.checkpoint.raise(to: 8)
+        let node = try CountingNode([click(1), resubscribe(2, dot(1))])
+        try node.migrate()
         try node.merge([resubscribe(12, dot(11))])
         for _ in 0..<2 {
             try node.merge([pulled([click(11)])])

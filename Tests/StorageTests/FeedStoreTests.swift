@@ -64,8 +64,6 @@ import Testing
         let recorder = Recorder()
         let opened = try scratch.open(recorder)
         opened.store.joined()
-        opened.store.raise(to: Format.newest)
-        try #require(recorder.wait { $0 == .raised(file: .state, Format.newest) })
         let last: UInt64 = 4 * UInt64(Limits.feedRunsCount)
         let changes: [Change] = (1...last).map { (n: UInt64) -> Change in
             let tenant: TenantID = TenantID(raw: 1 + n / 2 % 3)

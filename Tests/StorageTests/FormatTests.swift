@@ -10,7 +10,7 @@ import Testing
     private func open(
         _ scratch: Scratch,
         _ recorder: Recorder = Recorder(),
-        as format: UInt64 = Format.newest
+        as format: UInt16 = Format.newest
     ) throws -> Opened {
         var options = lazyOptions
         options.format = format
@@ -32,76 +32,66 @@ import Testing
         try #require(recorder.waitCommitted(at))
     }
 
-    /// The first byte of the merged state in each record of a log, behind dot, time and request.
-    private func forms(_ scratch: Scratch) throws -> [UInt8] {
-        let opening = try Opening.begin(scratch.path, lazyOptions)
-        let snapshot = try Snapshot(opening.log.environment)
-        let cursor = try snapshot.cursor(opening.log.tables.log)
-        var forms: [UInt8] = []
-        let take = { (_: Span<UInt8>, value: Span<UInt8>) in forms.append(value[35]) }
-        var found = try cursor.first(take)
-        while found { found = try cursor.next(take) }
-        return forms
-    }
-
-    /// Raises one of the two files, as a life that ends in between leaves them.
-    private func raise(_ file: StoreFile, of opened: Opened) throws {
+    /// Writes a number into one of the two files, as another release or a cut-off life leaves it.
+    private func write(_ format: UInt16, into file: StoreFile, of opened: Opened) throws {
         let environment = file == .log ? opened.log.environment : opened.state.environment
         let meta = file == .log ? opened.log.tables.meta : opened.state.tables.meta
         let transaction = try WriteTransaction(environment)
-        try transaction.set(.format, to: Format.newest, in: meta)
+        try transaction.set(.format, to: UInt64(format), in: meta)
         try transaction.commit()
     }
 
-    @Test("a directory begins in the format of 0.1.0, and stays there until it is raised")
-    func first() throws {
-        let scratch = try Scratch()
-        for _ in 0..<3 {
-            let opened = try open(scratch)
-            #expect(opened.format == Format.firstReleased)
-            _ = opened.store.close(deadlineMillis: 0)
+    private func formats(_ scratch: Scratch) throws -> [UInt64?] {
+        try [Opening.stateFile, Opening.logFile].map {
+            try PageFile.open($0, in: scratch.path)?.format()
         }
-        let before = try open(scratch, as: Format.newest - 1)
-        #expect(before.format == Format.firstReleased)
-        _ = before.store.close(deadlineMillis: 0)
     }
 
-    @Test("raising writes the number into both files, then the new layout, and stays")
-    func raised() throws {
+    @Test("a directory begins in the oldest live format, and stays there until it is raised")
+    func first() throws {
+        let scratch = try Scratch()
+        for release in [Format.newest, Format.newest, Format.oldestLive] {
+            let opened = try open(scratch, as: release)
+            #expect(opened.format == UInt64(Format.oldestLive))
+            _ = opened.store.close(deadlineMillis: 0)
+        }
+    }
+
+    @Test(
+        "a start raises both files of an old format, or the one that a crash left behind",
+        arguments: 1..<Format.oldestLive,
+        [[StoreFile.state, .log], [.log]]
+    )
+    func migrated(format: UInt16, files: [StoreFile]) throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        let opened = try open(scratch, recorder, as: Format.brief)
-        let first = opened.nextLocalSequence
-        try append(opened, recorder, pulled(1), at: first)
-        opened.store.raise(to: Format.brief)
-        for file in [StoreFile.state, .log] {
-            try #require(recorder.wait { $0 == .raised(file: file, Format.brief) })
-        }
-        try append(opened, recorder, pulled(2), at: first + 1)
+        let old = try open(scratch, recorder)
+        try append(old, recorder, pulled(1), at: old.nextLocalSequence)
+        for file in files { try write(format, into: file, of: old) }
+        _ = old.store.close(deadlineMillis: 0)
+        let opened = try open(scratch)
+        #expect(opened.marksCount == 1 && opened.restored == nil && opened.damage.isEmpty)
+        let eventsFrom = try WriteTransaction(opened.state.environment)
+            .number(.eventsFrom, in: opened.state.tables.meta)
+        #expect((eventsFrom != nil) == (format < 4 && files.contains(.state)))
         _ = opened.store.close(deadlineMillis: 0)
-        #expect(try forms(scratch) == [1, 3])
-        let again = try open(scratch)
-        #expect(again.format == Format.brief)
-        #expect(again.marksCount == 2, "both layouts are read back")
-        #expect(again.damage.isEmpty)
-        _ = again.store.close(deadlineMillis: 0)
+        #expect(try formats(scratch) == [9, 9])
     }
 
     @Test("a log that may not move stays in its file in the newest format, until it may")
     func unmoved() throws {
         let scratch = try Scratch()
-        var options = lazyOptions
+        let newest = UInt64(Format.newest)
         for n in 1...2 as ClosedRange<UInt64> {
             let recorder = Recorder()
-            options.movesLog = false
-            let opened = try scratch.open(recorder, options: options)
-            opened.store.raise(to: Format.newest)
-            try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
+            let opened = try open(scratch, recorder)
+            opened.store.raise(to: newest)
+            try #require(recorder.wait { $0 == .raised(file: .log, newest) })
             try append(opened, recorder, pulled(n), at: opened.nextLocalSequence)
             _ = opened.store.close(deadlineMillis: 0)
             #expect(!FileManager.default.fileExists(atPath: scratch.file("1.log")))
         }
-        let moved = try open(scratch)
+        let moved = try scratch.open(options: StoreOptions())
         #expect(moved.marksCount == 2 && moved.restored == nil)
         #expect(FileManager.default.fileExists(atPath: scratch.file("1.log")))
         _ = moved.store.close(deadlineMillis: 0)
@@ -109,10 +99,11 @@ import Testing
 
     @Test("the version before refuses what was raised, in either file, with both numbers")
     func refused() throws {
+        let newest = UInt64(Format.newest)
         for file in [StoreFile.state, .log] {
             let scratch = try Scratch()
             let opened = try open(scratch)
-            try raise(file, of: opened)
+            try write(Format.newest, into: file, of: opened)
             _ = opened.store.close(deadlineMillis: 0)
             let refusal = StorageError.newerFormat(
                 found: UInt32(Format.newest),
@@ -122,35 +113,12 @@ import Testing
             // A life that ended between the two files: raised once more by the next.
             let recorder = Recorder()
             let again = try open(scratch, recorder)
-            #expect(again.format == Format.firstReleased)
-            again.store.raise(to: Format.newest)
-            try #require(recorder.wait { $0 == .raised(file: .state, Format.newest) })
-            try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
+            #expect(again.format == UInt64(Format.oldestLive))
+            again.store.raise(to: newest)
+            try #require(recorder.wait { $0 == .raised(file: .state, newest) })
+            try #require(recorder.wait { $0 == .raised(file: .log, newest) })
             _ = again.store.close(deadlineMillis: 0)
-        }
-    }
-
-    @Test("an old format is read, as a release leaves it that nobody finalized")
-    func twoBehind() throws {
-        let scratch = try Scratch()
-        let first = try open(scratch, as: Format.newest - 1)
-        #expect(first.format == Format.firstReleased)
-        _ = first.store.close(deadlineMillis: 0)
-        let recorder = Recorder()
-        let opened = try open(scratch, recorder)
-        #expect(opened.format == Format.firstReleased)
-        opened.store.raise(to: Format.newest)
-        try #require(recorder.wait { $0 == .raised(file: .log, Format.newest) })
-        _ = opened.store.close(deadlineMillis: 0)
-    }
-
-    @Test("format 1 is read by this release and by later ones, and is kept")
-    func oldest() throws {
-        let scratch = try Scratch()
-        for release in [1, Format.newest, Format.newest + 4] {
-            let opened = try open(scratch, as: release)
-            #expect(opened.format == 1)
-            _ = opened.store.close(deadlineMillis: 0)
+            #expect(try formats(scratch) == [newest, newest])
         }
     }
 

@@ -69,7 +69,6 @@ private final class PurgeBench {
         opening = try Opening.begin(scratch.path, lazyOptions)
         state = opening.state
         checkpoint = Checkpoint(state, watermark: 0, held: HeldSet(), wallMillis: { 1 })
-        try checkpoint.raise(to: Format.newest)
         try checkpoint.adopt(sketchKey)
         while try checkpoint.walk(limit: 100) {}
         try merge([register("format", dot(1, node: 97), generation: 1, value: "7")])

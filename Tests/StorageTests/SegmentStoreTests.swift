@@ -10,7 +10,7 @@ import Testing
 /// A new directory is written in segments, small ones, and checkpointed only when asked.
 private var segmented: StoreOptions {
     var options = lazyOptions
-    options.firstFormat = Format.segments
+    options.movesLog = true
     options.segmentBytes = 1 << 18
     // Opening a store looks for every segment that would fit into the log.
     options.logMapBytes = 1 << 28
@@ -44,7 +44,7 @@ private var segmented: StoreOptions {
         let scratch = try Scratch()
         let recorder = Recorder()
         let first = try scratch.open(recorder, options: segmented)
-        #expect(first.created && first.format == Format.segments)
+        #expect(first.created)
         for round in 0..<UInt64(60) {
             #expect(first.store.append(optOuts((round * 100 + 1)...(round * 100 + 100))))
             try #require(recorder.waitCommitted(round * 100 + 100))
@@ -171,74 +171,34 @@ private var segmented: StoreOptions {
         #expect(opened.store.close(deadlineMillis: 10_000))
     }
 
-    @Test("raising the format moves the log while it is written, and loses nothing")
-    func raised() throws {
-        let scratch = try Scratch()
-        let recorder = Recorder()
-        var options = segmented
-        options.format = Format.segments
-        let opened = try scratch.open(recorder, options: options)
-        #expect(opened.format == Format.segments - 1)
-        #expect(opened.store.append(optOuts(1...500)))
-        try #require(recorder.waitCommitted(500))
-        #expect(try segments(scratch).isEmpty, "before, the release before can be started again")
-        opened.store.raise(to: Format.segments)
-        for file in [StoreFile.state, .log] {
-            try #require(recorder.wait { $0 == .raised(file: file, Format.segments) })
-        }
-        #expect(opened.store.append(optOuts(501...900)))
-        try #require(recorder.waitCommitted(900))
-        _ = opened.store.close(deadlineMillis: 0)
-        #expect(throws: StorageError.self) {
-            var before = segmented
-            before.format = Format.segments - 1
-            _ = try scratch.open(options: before)
-        }
-        let again = try scratch.open(recorder, options: options)
-        #expect(again.restored == nil && again.damage.isEmpty, "\(again.restored ?? "")")
-        #expect(again.format == Format.segments && again.marksCount == 900)
-        #expect(again.store.append(optOuts(901...901)))
-        #expect(again.store.close(deadlineMillis: 10_000), "log.mdb is trimmed empty as well")
-        let last = try scratch.open(options: options)
-        #expect(try last.log.extremes() == nil && last.marksCount == 901)
-        _ = last.store.close(deadlineMillis: 0)
-    }
-
-    @Test("a start moves a log of format 3 that still lies in log.mdb, and loses nothing")
+    @Test("a start moves a log that still lies in log.mdb, and loses nothing")
     func moved() throws {
         let scratch = try Scratch()
         let recorder = Recorder()
-        var options = segmented
-        options.format = Format.segments
-        let opened = try scratch.open(recorder, options: options)
+        let opened = try scratch.open(recorder)
         #expect(opened.store.append(optOuts(1...500)))
         try #require(recorder.waitCommitted(500))
-        for (environment, meta) in [
-            (opened.state.environment, opened.state.tables.meta),
-            (opened.log.environment, opened.log.tables.meta),
-        ] {
-            let transaction = try WriteTransaction(environment)
-            try transaction.set(.format, to: Format.segments, in: meta)
-            try transaction.commit()
-        }
         _ = opened.store.close(deadlineMillis: 0)
         #expect(try segments(scratch).isEmpty)
         for life in 0..<UInt64(2) {
-            let again = try scratch.open(recorder, options: options)
+            let again = try scratch.open(recorder, options: segmented)
             #expect(again.restored == nil && again.damage.isEmpty, "\(again.restored ?? "")")
-            #expect(again.format == Format.segments && again.marksCount == 500 + 100 * Int(life))
+            #expect(again.marksCount == 500 + 100 * Int(life))
             #expect(again.store.append(optOuts((501 + 100 * life)...(600 + 100 * life))))
             try #require(recorder.waitCommitted(600 + 100 * life))
-            _ = again.store.close(deadlineMillis: 0)
+            #expect(again.store.close(deadlineMillis: 10_000 * life) == (life == 1))
             #expect(try !segments(scratch).isEmpty)
         }
+        let last = try scratch.open(options: segmented)
+        #expect(try last.log.extremes() == nil && last.marksCount == 700)
+        _ = last.store.close(deadlineMillis: 0)
     }
 
     @Test("a switch that was broken off leaves nothing behind; a newer log is laid aside and said")
     func brokenOff() throws {
         let scratch = try Scratch()
         var options = segmented
-        options.format = Format.segments
+        options.movesLog = false
         let opened = try scratch.open(options: options)
         _ = try SegmentWriter(opened.log, after: 0)
         _ = opened.store.close(deadlineMillis: 0)

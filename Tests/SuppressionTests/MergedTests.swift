@@ -21,15 +21,15 @@ private func mark(_ dots: Dot...) -> Mark {
     return mark
 }
 
-private func bytes(_ merged: Merged, isBrief: Bool) -> [UInt8] {
+private func bytes(_ merged: Merged) -> [UInt8] {
     var bytes: [UInt8] = []
-    merged.encode(into: &bytes, isBrief: isBrief)
+    merged.encode(into: &bytes)
     return bytes
 }
 
-private func read(_ bytes: [UInt8], isBrief: Bool, isStrict: Bool = false) throws -> Merged {
+private func read(_ bytes: [UInt8], isStrict: Bool = false) throws -> Merged {
     var cursor = ByteCursor()
-    let merged = try Merged(bytes.span, at: &cursor, isBrief: isBrief, isStrict: isStrict)
+    let merged = try Merged(bytes.span, at: &cursor, isStrict: isStrict)
     #expect(cursor.offset == bytes.count)
     return merged
 }
@@ -38,24 +38,17 @@ private func read(_ bytes: [UInt8], isBrief: Bool, isStrict: Bool = false) throw
     @Test("the brief form says a write once that the mark names, and comes back whole")
     func brief() throws {
         let merged = Merged(.mark(key, mark(point(1, 7))), dots: [point(1, 7)])
-        let long = bytes(merged, isBrief: false)
-        let short = bytes(merged, isBrief: true)
-        #expect(long[0] == 1 && short[0] == 3)
-        #expect(long.count - short.count == 26, "a count and a dot")
-        #expect(try read(short, isBrief: true) == merged)
-        #expect(try read(long, isBrief: true) == merged)
-        #expect(try read(long, isBrief: false) == merged)
-        #expect(try read(short, isBrief: true, isStrict: true) == merged)
+        let short = bytes(merged)
+        #expect(short[0] == 3)
+        // As a log of format 1 has it, with a count and the dot.
+        var written: [UInt8] = [1] + short.dropFirst() + [0, 1]
+        point(1, 7).encode(into: &written)
+        let long = written
+        #expect(try read(short) == merged)
+        #expect(try read(long) == merged)
+        #expect(try read(short, isStrict: true) == merged)
         #expect(throws: DecodeError.self, "a message has one spelling") {
-            try read(long, isBrief: true, isStrict: true)
-        }
-    }
-
-    @Test("who speaks the version before refuses the brief form")
-    func older() {
-        let merged = Merged(.mark(key, mark(point(1, 7))), dots: [point(1, 7)])
-        #expect(throws: DecodeError.self) {
-            try read(bytes(merged, isBrief: true), isBrief: false)
+            try read(long, isStrict: true)
         }
     }
 
@@ -64,13 +57,13 @@ private func read(_ bytes: [UInt8], isBrief: Bool, isStrict: Bool = false) throw
         let both = mark(point(1, 7), point(2, 3))
         for dots in [[point(1, 7)], [point(1, 6), point(2, 3)], [point(2, 3), point(1, 7)]] {
             let merged = Merged(.mark(key, both), dots: dots)
-            let written = bytes(merged, isBrief: true)
+            let written = bytes(merged)
             #expect(written[0] == 1)
-            #expect(try read(written, isBrief: true, isStrict: true) == merged)
+            #expect(try read(written, isStrict: true) == merged)
         }
         let all = Merged(.mark(key, both), dots: [point(1, 7), point(2, 3)])
-        #expect(bytes(all, isBrief: true)[0] == 3)
-        #expect(try read(bytes(all, isBrief: true), isBrief: true) == all)
+        #expect(bytes(all)[0] == 3)
+        #expect(try read(bytes(all)) == all)
     }
 
     @Test("a mark that names nothing, or a write of nobody, has no brief form")
@@ -78,10 +71,10 @@ private func read(_ bytes: [UInt8], isBrief: Bool, isStrict: Bool = false) throw
         var empty: [UInt8] = [3]
         key.encode(into: &empty)
         Mark().encode(into: &empty)
-        #expect(throws: DecodeError.self) { try read(empty, isBrief: true) }
+        #expect(throws: DecodeError.self) { try read(empty) }
         var nobody: [UInt8] = [3]
         key.encode(into: &nobody)
         mark(point(0, 1)).encode(into: &nobody)
-        #expect(throws: DecodeError.self) { try read(nobody, isBrief: true) }
+        #expect(throws: DecodeError.self) { try read(nobody) }
     }
 }

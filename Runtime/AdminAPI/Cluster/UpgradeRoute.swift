@@ -64,7 +64,7 @@ extension AdminService {
         json.beginObject()
         json.field("format", Int(monitor.diskFormat))
         json.field("runs", Int(config.release.format))
-        json.field("finalized", catalog.format == config.release.format)
+        json.field("finalized", catalog.finalizedFormat == config.release.format)
         json.key("members")
         json.beginArray()
         for (name, format) in releases {

@@ -39,9 +39,7 @@ extension AdminService {
             AdminAnswer.json(reply).write(into: &answer)
             return .answered
         }
-        guard let steps = DomainRules.steps(enabling: tenant.id, format: catalog.format) else {
-            throw Refused.needsFinalize(.domainRules)
-        }
+        let steps: [Setting] = DomainRules.steps(enabling: tenant.id)
         let registers: [Register] = try signed(steps.map { ($0, final: false) }, by: admin.signer)
         return try write([registers[0]], exchange, .after(Array(registers.dropFirst()), reply))
     }

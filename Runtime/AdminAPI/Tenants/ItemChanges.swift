@@ -68,7 +68,7 @@ extension AdminService {
         let tenant: KnownTenant? = TenantItem(createdBy: own).flatMap { catalog.tenant($0.tenant) }
         let known: Deletions = tenant?.deletions ?? Deletions()
         let isCurrent: Bool = changes.runningSinceNanos != nil
-        switch known.step(change, of: own, format: catalog.format, isCurrent: isCurrent) {
+        switch known.step(change, of: own, isCurrent: isCurrent) {
         case .refuse:
             throw Refused(
                 .conflict,

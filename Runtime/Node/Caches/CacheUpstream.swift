@@ -22,15 +22,6 @@ import Suppression
 import Token
 
 final class CacheUpstream: PeerService {
-    /// The first version of the peer protocol whose nodes know what a cache node says.
-    ///
-    /// One that speaks older ones alone has no link with it, and both say why.
-    private static let firstVersion: UInt16 = 3
-
-    static func speaks(_ release: Release) -> ClosedRange<UInt16> {
-        firstVersion...max(firstVersion, release.format)
-    }
-
     private struct Agreed {
         let ticket: Ticket
         let durability: Durability
@@ -368,13 +359,7 @@ final class CacheUpstream: PeerService {
     }
 
     /// A loop sends a scan.
-    ///
-    /// An older node would close the connection. It has no lease in a finalized cluster, and the
-    /// loop turns to the other one.
     func ask(_ link: CacheLink, number: UInt64, _ scan: Scan, for loop: Int) {
-        guard let peer = linked[PeerLinkID(link)],
-            Feature.scans.isAvailable(in: peer.protocolRange.upperBound)
-        else { return }
         send(.scan(number: number << Self.loopBits | UInt64(loop), scan), over: link)
     }
 
@@ -429,9 +414,6 @@ final class CacheUpstream: PeerService {
         machine.step(event, now: node.now(), into: &effects)
         for effect in effects {
             switch effect {
-            case .send(let link, .write(var write, let isAgain)):
-                if !node.catalog.has(.outbox) { write.requestedMillis = 0 }
-                send(.write(write, isAgain: isAgain), over: link)
             case .send(let link, .lookup(let number, let people)):
                 lookups[PeerLinkID(link)] = (number, Clock.kernelNanoseconds())
                 ask(link, number: number, people, for: Self.ownLoop)
@@ -589,7 +571,13 @@ final class CacheUpstream: PeerService {
 
     func failed(address: [UInt8], _ why: PeerEnd) {
         guard
-            let facts = failures.news(address, why, isAlone: !isLinked, isSite: node.config.isSite)
+            let facts = failures.news(
+                address,
+                why,
+                isAlone: !isLinked,
+                isSite: node.config.isSite,
+                finalizedFormat: node.catalog.finalizedFormat
+            )
         else { return }
         node.log.notice("no connection to an upstream node", facts)
     }

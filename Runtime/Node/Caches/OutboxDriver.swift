@@ -2,7 +2,7 @@
 //
 // The state machine (Cluster/Caches/Outbox.swift) has the entries in memory. This driver notes
 // which of them differ from the file, and commits the differences in batches on another thread.
-// What cannot be committed, before format 6 or on a full disk, stays noted and is tried again.
+// What cannot be committed, as on a full disk, stays noted and is tried again.
 
 import Cluster
 import EventLoop
@@ -97,7 +97,7 @@ final class OutboxDriver {
     var canCommit: Bool {
         let isHung: Bool =
             batch?.deadline.hasPassed(at: node.now().running) ?? false
-        return node.catalog.has(.outbox) && failure == nil && found == nil && !isHung
+        return node.catalog.clusterID != 0 && failure == nil && found == nil && !isHung
     }
 
     /// The path of a file that was set aside and that no operator has deleted yet.
@@ -176,7 +176,8 @@ final class OutboxDriver {
     /// Starts the next batch, unless one is under way.
     func commit(_ outbox: Outbox, now: UInt64) {
         guard batch == nil, found == nil, outbox.count == 0 ? hasFile : !changed.isEmpty,
-            node.catalog.has(.outbox), now >= failure.map({ $0.nanos + Limits.diskTrialNanos }) ?? 0
+            node.catalog.clusterID != 0,
+            now >= failure.map({ $0.nanos + Limits.diskTrialNanos }) ?? 0
         else { return }
         let added: Set<Recipient> = changed.subtracting(stored)
         var changes: [(key: [UInt8], value: [UInt8]?)] = []

@@ -113,8 +113,7 @@ final class SiteService: PeerService {
     private func acceptKeys() {
         guard settings.isOpen, let server, let secret = node.catalog.secret else { return }
         server.identity.clusterID = node.catalog.clusterID
-        let format: UInt16 = node.catalog.format ?? Feature.siteKeys.firstFormat
-        server.require(max(format, Feature.siteKeys.firstFormat))
+        server.require(node.catalog.format)
         let active: [UInt32: KnownSiteKey] = node.catalog.siteKeys.filter { !$0.value.isRevoked }
         guard active != keys else { return }
         keys = active

@@ -130,8 +130,7 @@ final class CacheLogDriver {
             counts[link, default: 0] += 1
             guard questions[at].deadline == nil, counts[link] ?? 0 <= Limits.logQuestionsCount
             else { continue }
-            let isSent: Bool =
-                node.catalog.has(.cacheLogs) && send(questions[at].notice, over: link)
+            let isSent: Bool = send(questions[at].notice, over: link)
             let nanos: UInt64 = Limits.cacheLogNanos * (caches[link] == nil ? 2 : 1)
             questions[at].deadline = Deadline(after: isSent ? nanos : 0, from: node.now().running)
         }

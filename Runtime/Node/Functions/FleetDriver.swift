@@ -45,7 +45,6 @@ final class FleetDriver {
         let before: [PeerLinkID: UInt64] = sent
         sent = [:]
         for link in links where link.peer.holdsAll && !link.peer.isHandingOver {
-            guard Feature.fleetReports.isAvailable(in: link.protocolVersion) else { continue }
             sent[link.id] = before[link.id] ?? 0
         }
         refresh()
@@ -130,13 +129,13 @@ final class FleetDriver {
 
     /// Sends a notice to each connected member that has room for it.
     func broadcast(_ notice: PeerNotice) {
-        guard node.catalog.has(.fleetReports), let server else { return }
+        guard let server else { return }
         let frame: [UInt8] = notice.encoded
         for link in sent.keys where server.hasRoom(link) { _ = server.send(link, frame.span) }
     }
 
     private func send() {
-        guard node.catalog.has(.fleetReports), let server else { return }
+        guard let server else { return }
         var frames: [UInt64: [UInt8]] = [:]
         members: for (link, known) in sent where known < fleet.revision {
             for (revision, update) in fleet.updates(after: known, now: node.now().running) {

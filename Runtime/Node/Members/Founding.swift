@@ -118,13 +118,13 @@ final class ClusterBootstrap {
         slots += others.map {
             VoterSlot(name: $0.name, node: $0.node, lowestEpoch: $0.epoch, zone: $0.zone)
         }
-        let isFinalized: Bool = others.allSatisfy { $0.format >= node.config.release.format }
+        let format: UInt16 = others.map(\.format).reduce(node.config.release.format, min)
         do {
             let registers = try Keys.founding(
                 node.config,
                 slots,
                 node.catalog.clusterKeys.current,
-                isFinalized: isFinalized
+                format: format
             )
             hasFounded = true
             node.request(registers.map { .register($0) }, policy: .strict, waiter: .bootstrap)

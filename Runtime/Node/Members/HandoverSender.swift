@@ -117,10 +117,6 @@ final class HandoverSender: PeerService {
     // MARK: PeerService
 
     func linked(_ link: PeerLinkID, _ peer: PeerIdentity) {
-        // An older node ignores the flag in the hello, and does not know the messages.
-        guard Feature.departures.isAvailable(in: peer.protocolRange.upperBound) else {
-            return server?.end(link) ?? ()
-        }
         receivers[link] = Receiver(node: peer.node)
     }
 

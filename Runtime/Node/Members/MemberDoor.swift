@@ -31,8 +31,6 @@ final class MemberDoor {
     private var packets: [(sender: NodeID, packet: MemberPacket)] = []
     /// What members have committed, by hash, for the Core.
     private var hashes: [(node: NodeID, hash: UInt64)] = []
-    /// The version of the protocol on each link; packets beside it say nothing newer.
-    private var versions: [NodeID: UInt16] = [:]
     /// Packets that no version of ours sends, or that came faster than they were read.
     private(set) var refusedPackets = 0
 
@@ -83,8 +81,7 @@ final class MemberDoor {
         carryOut()
     }
 
-    func linked(_ peer: PeerIdentity, version: UInt16) {
-        versions[peer.node] = version
+    func linked(_ peer: PeerIdentity) {
         let facts = MemberFacts(
             origin: peer.origin,
             name: String(decoding: peer.name, as: UTF8.self),
@@ -119,7 +116,6 @@ final class MemberDoor {
     }
 
     func unlinked(_ node: NodeID) {
-        versions[node] = nil
         machine.unlinked(node)
     }
 
@@ -184,7 +180,7 @@ final class MemberDoor {
         switch effect {
         case .send(let node, let packet):
             var bytes: [UInt8] = []
-            packet.encode(into: &bytes, version: versions[node] ?? 1)
+            packet.encode(into: &bytes)
             send(bytes, to: node)
         case .dial(let address): dial(address)
         case .forget(let address):

@@ -24,7 +24,8 @@ final class UpgradeDriver {
 
     /// Once a tick: requests the cluster's format if this release knows it, and retries later.
     func tick() {
-        guard let wanted = node.catalog.format, wanted <= node.config.release.format else { return }
+        let wanted: UInt16 = node.catalog.format
+        guard wanted <= node.config.release.format else { return }
         let now: UInt64 = Clock.bootNanoseconds()
         guard format < wanted, now >= askedNanos + Limits.raiseNanos || askedNanos == 0 else {
             return

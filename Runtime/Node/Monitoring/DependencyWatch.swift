@@ -35,8 +35,6 @@ final class DependencyWatch {
     var isCutOffByDNS: Bool { unresolved.contains { $0.isUnanswered && !$0.isConnected } }
 
     var findings: [HealthFinding] {
-        // A node of an earlier release would take a note for a warning.
-        guard node.catalog.has(.essentialStreams) else { return [] }
         let name: String = node.config.name
         var found: [HealthFinding] = []
         if log.isStalled || accessLog.isStalled || node.log.queue.isFailing {

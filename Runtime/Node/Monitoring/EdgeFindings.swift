@@ -15,8 +15,7 @@ extension NodeLoop {
     var edgeFindings: [HealthFinding] {
         overdueRules.map(overdueFinding) + olderCaches
             + (holders.map { outboxFindings($0) + upstream($0) } ?? [])
-            + (catalog.has(.edgeReports) ? unsentOutbox.map { [$0] } ?? [] : [])
-            + (catalog.has(.edgeReports) ? transfers : [])
+            + (unsentOutbox.map { [$0] } ?? []) + transfers
     }
 
     /// The notes about writes that do not arrive, and about a function that arrives slowly.
@@ -129,7 +128,7 @@ extension NodeLoop {
             let next: String = "list more nodes in its `join`, and allow TCP from \(name) to them"
             found.append(finding(.warning, "fragile_edge", problem, next: next))
         }
-        if catalog.has(.edgeReports), let nanos: UInt64 = links.compactMap(\.roundTripNanos).min(),
+        if let nanos: UInt64 = links.compactMap(\.roundTripNanos).min(),
             nanos > Limits.farUpstreamNanos
         {
             let millis: UInt64 = (nanos / 1_000_000 + 25) / 50 * 50

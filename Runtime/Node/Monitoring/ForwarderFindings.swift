@@ -49,9 +49,7 @@ extension Catalog {
         }
         let readLog: String = "read its log, as with `journalctl -u 'quell-forward@*'`"
         if report.isLagging {
-            let other: String = has(.undeliveredReports) ? "" : ", or has undelivered opt-outs"
-            let problem: String = "is over 10 minutes behind the feed" + other
-            add(.warning, "forwarder_lagging", problem, readLog)
+            add(.warning, "forwarder_lagging", "is over 10 minutes behind the feed", readLog)
         }
         if report.undeliveredCount > 0 {
             let next: String =

@@ -374,9 +374,7 @@ final class HealthWatch {
             add(.warning, "probation", "hard bounces of \(domains) are on probation", next)
         }
         for state in node.deploys.runtime.states {
-            // A node of an earlier release would take a note for a warning.
-            if state.version?.tally.events(.inferred) ?? 0 > 0, node.catalog.has(.essentialStreams)
-            {
+            if state.version?.tally.events(.inferred) ?? 0 > 0 {
                 let problem: String =
                     "function \(state.name) on \(name) received opt-outs from a transactional "
                     + "stream that name no known topic, and stopped marketing mail instead"
@@ -397,8 +395,7 @@ final class HealthWatch {
                 add(.warning, "webhook_tenant", problem, next)
             }
             if let last: UInt64 = state.version?.tally.overload.lastNanos,
-                node.now().bootNanos < last + Limits.overloadNoteNanos,
-                node.catalog.has(.essentialStreams)
+                node.now().bootNanos < last + Limits.overloadNoteNanos
             {
                 let problem: String =
                     "function \(state.name) on \(name) got more calls than it could run in the "

@@ -259,7 +259,7 @@ final class NodeLoop: Turn {
                     peers.siteServer = sites?.server
                 }
                 try peers.open(on: loop, ownIdentity, key, config)
-                peers.belongs(to: catalog.clusterID, format: catalog.format)
+                peers.belongs(to: catalog)
             }
         } catch {
             // A loop closes only once all on it is closed; peers that did not open are.
@@ -719,7 +719,7 @@ final class NodeLoop: Turn {
         life.learn(catalog.eras)
         reviewLease()
         if let key = catalog.sketchKey { store.adopt(key) }
-        peers.belongs(to: catalog.clusterID, format: catalog.format)
+        peers.belongs(to: catalog)
         let ids = catalog.clusterKeys.accepted.map(\.id)
         if ids != before.clusterKeys.accepted.map(\.id) {
             let words = ids.map { hexText($0) }.joined(separator: " ")

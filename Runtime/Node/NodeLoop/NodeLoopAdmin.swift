@@ -108,10 +108,6 @@ extension NodeLoop: NodeMonitor {
         (metrics.marks.now, holders?.owedCount ?? owedCount, probation.bounces.openCount)
     }
 
-    var functionFigures: [NodeID: [FunctionFigures]] {
-        counter.figures.filter { fleet.entries[$0.key] == nil }
-    }
-
     var heldWrites: HeldSet { core.held }
 
     var stateBytes: Int { store.stateBytes }

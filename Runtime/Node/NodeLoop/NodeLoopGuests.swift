@@ -28,7 +28,7 @@ extension NodeLoop {
     /// The author of a write, or the time of the click if the write was delayed.
     private func evidence(of write: HandedWrite) -> UInt64 {
         guard write.actor == 0, let millis = write.delayedMillis(arrivingAt: now().wallMillis),
-            write.mayBeKept, catalog.has(.clickTimes)
+            write.mayBeKept
         else { return write.actor }
         return SuppressingDot.evidence(clickedMillis: millis)
     }
@@ -78,7 +78,7 @@ extension NodeLoop {
             switch draft {
             case .suppress(let key, .imported, let end, let resolution):
                 let sources = view.standing(key, atSeconds: seconds)?
-                    .sources(keepingWriteTime: catalog.has(.importWrites))
+                    .sources(keepingWriteTime: true)
                 let source: Source = sources.map { $0.own.showing($0.shown) } ?? .imported
                 return [.suppress(key, source: source, expiresSeconds: end, resolution)]
             case .list(let list, _) where list.source == .imported:

@@ -69,7 +69,7 @@ extension NodeLoop {
     /// A change as the disk keeps it: a register apart from those of other signers.
     func filed(_ change: Change) -> Change {
         guard change.register != nil else { return change }
-        return change.replacingRegister { signatories.filed($0, hasOthers: peers.seesFinalized) }
+        return change.replacingRegister { signatories.filed($0, hasOthers: peers.seesCluster) }
     }
 
     /// A register changed: every loop gets the new catalog before the change is acknowledged.
@@ -123,7 +123,6 @@ extension NodeLoop {
             of: name,
             after: max(known?.generation ?? 0, found?.generation ?? 0),
             in: catalog.eras,
-            format: catalog.format,
             nowMillis: now().wallMillis
         )
     }

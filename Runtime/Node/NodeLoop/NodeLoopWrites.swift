@@ -186,10 +186,7 @@ extension NodeLoop {
         switch waiter {
         case .serving(let loop, let caller, _):
             tell(loop, .refused(caller, refusal))
-        case .guest(let number, _):
-            // A cache node of an earlier release would take the new refusal for an invalid message.
-            let isKnown: Bool = refusal != .outOfContact || catalog.has(.outbox)
-            guests.step(.wrote(number, .refused(isKnown ? refusal : .busy)))
+        case .guest(let number, _): guests.step(.wrote(number, .refused(refusal)))
         case .admin(let exchange, let answer): adminService.refused(exchange, answer, refusal)
         case .bootstrap:
             // Founded with others, it may take longer than a caller waits; it keeps spreading.
@@ -209,9 +206,7 @@ extension NodeLoop {
 
     /// Once a tick, after the Core's: that is when it acknowledges writes as `local`.
     func storeLocalAcknowledgments() {
-        guard catalog.has(.localAcknowledgments),
-            let note = localAcknowledgments.takeNote()
-        else { return }
+        guard let note = localAcknowledgments.takeNote() else { return }
         step(.acknowledgedLocally(note))
     }
 
@@ -270,16 +265,12 @@ extension NodeLoop {
 
     /// Whether a draft may repeat an active suppression, whose start it then keeps.
     private func mayRepeat(_ draft: Draft) -> Bool {
-        guard case .suppress(let key, _, _, _) = draft, catalog.has(.provenance) else {
-            return false
-        }
+        guard case .suppress(let key, _, _, _) = draft else { return false }
         return view.memory().filter.hasSeen(key.person, key.scope)
     }
 
     private func standing(_ key: MarkKey) throws(StorageError) -> Standing {
-        var standing = Standing(before: key, in: try view.records(of: key.person, now: now()))
-        standing.keepsSince = catalog.has(.provenance)
-        standing.keepsBounceDay = catalog.has(.lateBounces)
+        let standing = Standing(before: key, in: try view.records(of: key.person, now: now()))
         guard view.memory().hasSeenRecently(key) else { return standing }
         // Under another reason it ends nothing of this key's.
         let isOfKey = recentImports.mayHave(key.reason)

@@ -4,17 +4,29 @@
 // closed port are the life of a network, and news only to a node that has no link at all.
 
 import Servers
+import Suppression
 
 /// What the log has heard; a plain value.
 struct DialFailures {
     private var told: Set<[String: String]> = []
+
+    /// What to do about a node that speaks only these versions, or that is not finalized.
+    ///
+    /// Only 0.9.0 connects to old nodes, whose cache nodes may still have opt-outs to deliver.
+    static func advice(for theirs: ClosedRange<UInt16>, finalizedFormat: UInt16) -> String {
+        max(theirs.lowerBound, finalizedFormat) < Format.oldestLive
+            ? "install 0.9.0 here and on every other node, run `quell upgrade finalize`, and then "
+                + "upgrade"
+            : "upgrade the older node"
+    }
 
     /// What the log should hear of a dial that failed; nil for nothing.
     mutating func news(
         _ address: [UInt8],
         _ why: PeerEnd,
         isAlone: Bool,
-        isSite: Bool = false
+        isSite: Bool = false,
+        finalizedFormat: UInt16
     ) -> [String: String]? {
         let help: String
         switch why {
@@ -22,7 +34,9 @@ struct DialFailures {
         case .garbage where isSite: help = "not a Quell site port, which is the base port + 9"
         case .garbage: help = "not a Quell peer port, which is the base port + 3"
         case .wrongKey, .forged, .otherCluster: help = "another cluster, or another cluster key"
-        case .malformed, .cloned, .otherProtocol, .farewell(.cloned), .farewell(.evicted):
+        case .otherProtocol(let theirs):
+            help = DialFailures.advice(for: theirs, finalizedFormat: finalizedFormat)
+        case .malformed, .cloned, .farewell(.cloned), .farewell(.evicted):
             help = "see that node's log"
         case .failed, .peerClosed, .handshakeTime:
             guard isAlone else { return nil }

@@ -2,8 +2,7 @@
 //
 // A node passes on every use that is later than the one it knew, so a use reaches all nodes,
 // including cache nodes, at the cost of one entry per key, connection and minute. A connection
-// that is new, or had no room for a notice, gets everything. Nothing is sent or stored before the
-// upgrade to format 4 is finalized.
+// that is new, or had no room for a notice, gets everything. A node without settings sends nothing.
 
 import AdminAPI
 import Cluster
@@ -63,8 +62,6 @@ final class NoticeDriver {
     /// A use after this minute comes from a wrong clock, and would hide all real ones.
     private var latestMinute: UInt32 { KeyMeter.minute(of: node.now()) + Limits.keyUseSkewMinutes }
 
-    private var isFinalized: Bool { node.catalog.has(.notices) }
-
     /// Takes a peer's notice; one that cannot be read is ignored, like one that was lost.
     func received(_ frame: Span<UInt8>, over link: PeerLinkID) {
         take(try? PeerNotice(decoding: frame), over: link)
@@ -106,9 +103,9 @@ final class NoticeDriver {
         }
     }
 
-    /// The notices about the edge for members and for cache nodes; nil before format 6.
+    /// The notices about the edge for members and for cache nodes; nil on a cache node.
     private var edgeNotices: (members: PeerNotice, caches: PeerNotice)? {
-        guard node.catalog.has(.edgeReports), !node.config.isCache else { return nil }
+        guard !node.config.isCache else { return nil }
         guard node.hasGuests else { return (.caches([]), .fullNodes([:])) }
         var addresses: [NodeID: String] = [:]
         for row in node.memberRows where !row.state.isGone && row.record.facts.holds == .all {
@@ -150,19 +147,17 @@ final class NoticeDriver {
         reports.round(over: reporting)
         // Again, because a report can arrive before the activation that it is about.
         passOn(relayedCaches)
-        guard isFinalized, let server else { return }
+        guard node.catalog.clusterID != 0, let server else { return }
         let edges: (members: PeerNotice, caches: PeerNotice)? = edgeNotices
-        if !node.catalog.has(.edgeReports) { profile.limitations = [] }
         var forCaches: NodeProfile = profile
-        if node.catalog.has(.healthReports), !links.isEmpty {
+        if !links.isEmpty {
             profile.health = node.healthWatch.ownReport
             if links.contains(where: { !$0.peer.holdsAll }) { forCaches.health = node.health }
         }
         let changes: [[UInt8]] = frames(of: news)
         news = [:]
         var everything: [[UInt8]]?
-        for link in links
-        where Feature.notices.isAvailable(in: link.protocolVersion) && !link.peer.isHandingOver {
+        for link in links where !link.peer.isHandingOver {
             var owed: [[UInt8]] = changes
             if informed.insert(link.id).inserted {
                 owed = everything ?? frames(of: minutes)
@@ -173,7 +168,6 @@ final class NoticeDriver {
                 owed.insert(PeerNotice.profile(current).encoded, at: 0)
             }
             if let edge: PeerNotice = link.peer.holdsAll ? edges?.members : edges?.caches,
-                Feature.edgeReports.isAvailable(in: link.protocolVersion),
                 sentEdges.updateValue(edge, forKey: link.id) ?? .caches([]) != edge
             {
                 owed.append(edge.encoded)
@@ -198,8 +192,7 @@ final class NoticeDriver {
         var reports: [NodeID: UInt64] = [:]
         for link in links where link.peer.holdsAll && !link.peer.isHandingOver {
             reports[link.peer.node] = purges[link.id]
-            guard Feature.tenantPurge.isAvailable(in: link.protocolVersion),
-                sentPurges[link.id] != own, server.hasRoom(link.id),
+            guard sentPurges[link.id] != own, server.hasRoom(link.id),
                 server.send(link.id, frame.span)
             else { continue }
             sentPurges[link.id] = own
@@ -213,7 +206,7 @@ final class NoticeDriver {
     /// Stores the latest uses before the node exits.
     func close() {
         readMeters()
-        if isFinalized, !isStored { store() }
+        if !isStored { store() }
     }
 
     /// Makes the table and the meters agree on the later time.

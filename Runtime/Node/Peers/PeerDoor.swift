@@ -76,6 +76,7 @@ final class PeerDoor: PeerService {
     private let release: Release
     /// Addresses whose node speaks other versions of the protocol than this one.
     private(set) var refused: [String: ClosedRange<UInt16>] = [:]
+    private var finalizedFormat: UInt16 = 0
     private let step: (Event) -> Void
     /// Who is there; nil before the node runs.
     let members: MemberDoor?
@@ -181,12 +182,10 @@ final class PeerDoor: PeerService {
 
     /// Says in later hellos which cluster this is, and speaks no version before the one that the
     /// cluster has finalized.
-    func belongs(to clusterID: UInt64, format: UInt16?) {
-        guard let server else { return }
-        if server.identity.clusterID != clusterID { server.identity.clusterID = clusterID }
-        server.backsUpDatagrams = Feature.membershipOverTCP.isAvailable(in: format)
-        server.require(release.speaks(in: format).lowerBound)
-        server.acceptsHandovers = Feature.departures.isAvailable(in: format)
+    func belongs(to catalog: Catalog) {
+        finalizedFormat = catalog.finalizedFormat
+        server?.identity.clusterID = catalog.clusterID
+        server?.require(catalog.format)
     }
 
     /// Links under these keys from now on.
@@ -195,12 +194,8 @@ final class PeerDoor: PeerService {
     /// What each linked node, cache nodes too, has of a key.
     func holdings(of key: PeerSecret) -> [PeerHolding] { server?.holdings(of: key) ?? [] }
 
-    /// A linked node speaks with no release that knows of one admin alone.
-    var seesFinalized: Bool {
-        links.values.contains {
-            Feature.keyRotation.isAvailable(in: $0.identity.protocolRange.lowerBound)
-        }
-    }
+    /// A connected node belongs to a cluster, so this node is not founding one.
+    var seesCluster: Bool { links.values.contains { $0.identity.clusterID != 0 } }
 
     /// Who is linked now.
     var peers: [LinkedPeer] {
@@ -324,7 +319,7 @@ final class PeerDoor: PeerService {
     }
 
     private func write(_ message: Message, to linked: Linked) {
-        guard let server, message.firstVersion <= linked.version else { return }
+        guard let server else { return }
         guard server.hasRoom(linked.id) else {
             dropped += 1
             return
@@ -365,7 +360,7 @@ final class PeerDoor: PeerService {
         refused[String(decoding: peer.address, as: UTF8.self)] = nil
         nodes[link] = peer.node
         log.notice("linked", ["peer.name": name, "peer.id": hexText(peer.node.raw)])
-        members?.linked(peer, version: version)
+        members?.linked(peer)
         clones.linked(peer.node)
         if !clones.isCloned(peer.node) { step(.linked(Peer(peer))) }
     }
@@ -463,7 +458,14 @@ final class PeerDoor: PeerService {
         if case .failed(-ECONNREFUSED) = why { members?.refused(address: address) }
         if case .otherProtocol(let theirs) = why { return refuse(address, theirs) }
         if why == .farewell(.evicted) { members?.evicted() }
-        guard let facts = failures.news(address, why, isAlone: links.isEmpty) else { return }
+        guard
+            let facts = failures.news(
+                address,
+                why,
+                isAlone: links.isEmpty,
+                finalizedFormat: finalizedFormat
+            )
+        else { return }
         log.notice("no connection to a peer", facts)
     }
 
@@ -473,10 +475,11 @@ final class PeerDoor: PeerService {
         guard refused[place] != theirs, refused.count < Cluster.Limits.peersCount else { return }
         refused[place] = theirs
         log.warning(
-            "a node has no protocol version in common with this one; upgrade the older node",
+            "a node of another release or format cannot connect",
             [
                 "address": place, "peer.speaks": theirs.words,
                 "node.speaks": server?.identity.protocolRange.words ?? "",
+                "help": DialFailures.advice(for: theirs, finalizedFormat: finalizedFormat),
             ]
         )
     }
@@ -493,8 +496,9 @@ extension NodeLoop {
             region: Array(config.region.utf8),
             clusterID: catalog.clusterID,
             holdsAll: !config.isCache,
-            protocolRange: config.isCache
-                ? CacheUpstream.speaks(config.release) : config.release.speaks(in: catalog.format),
+            protocolRange: config.release.speaks(
+                in: config.isCache ? Format.oldestLive : catalog.format
+            ),
             // Nobody dials a cache node.
             address: config.isCache
                 ? [] : Array(addressText(config.advertiseHost, config.peerPort).utf8)

@@ -7,7 +7,6 @@
 import AdminAPI
 import Cluster
 import EventLoop
-import FunctionHost
 import NodeCatalog
 import NodeConfig
 import NodeShared
@@ -24,37 +23,26 @@ final class CountDriver {
     private var resendNanos: UInt64 = 0
     private var expiredDay: UInt16?
     private var budget: TagBudget = TagBudget()
-    /// What each connected peer has said last about its functions.
-    private(set) var figures: [NodeID: [FunctionFigures]] = [:]
-    private var sentFigures: [FunctionFigures] = []
 
     init(on node: NodeLoop) { self.node = node }
 
-    /// The label for a write's suppressions; nil until the cluster is finalized.
+    /// The label for a write's suppressions.
     ///
     /// An opt-out is never refused for its tag, so tags beyond the daily limit become `other`.
-    func label(_ asked: CountLabel, for drafts: [Draft]) -> CountLabel? {
-        guard node.catalog.has(.counts) else { return nil }
+    func label(_ asked: CountLabel, for drafts: [Draft]) -> CountLabel {
         guard asked.tag != .untagged, case .suppress(let key, _, _, _)? = drafts.last,
             !budget.admits(asked.tag, of: key.person.tenant, day: today)
         else { return asked }
         return CountLabel(tag: .other, provider: asked.provider)
     }
 
-    func linked(_ peer: NodeID) {
-        exchange.linked(peer)
-        sentFigures = []
-    }
+    func linked(_ peer: NodeID) { exchange.linked(peer) }
 
-    func unlinked(_ peer: NodeID) {
-        exchange.unlinked(peer)
-        figures[peer] = nil
-    }
+    func unlinked(_ peer: NodeID) { exchange.unlinked(peer) }
 
     func received(_ message: CountMessage, from peer: NodeID) {
         switch message {
         case .rows(let rows): take(rows)
-        case .functions(let all): figures[peer] = all
         case .summary, .want:
             guard let reply = exchange.reply(to: message, page: page) else { return }
             node.peers.send(.counts(reply), to: peer)
@@ -71,13 +59,12 @@ final class CountDriver {
     }
 
     func tick(now: UInt64) {
-        guard node.catalog.has(.counts) else { return }
+        guard node.catalog.clusterID != 0 else { return }
         if now >= flushNanos || node.metrics.counts.hasNewName {
             flushNanos = now + Limits.countFlushNanos
             let isResend: Bool = now >= resendNanos
             if isResend { resendNanos = now + Limits.countResendNanos }
             flush(all: isResend)
-            if !node.catalog.has(.fleetReports) { sendFigures(evenIfUnchanged: isResend) }
         }
         guard node.holders == nil else { return }
         // With a lease, the node has also compared its clock with those of a majority.
@@ -101,26 +88,6 @@ final class CountDriver {
         let rows: [CountRow] = own + pending.map { CountRow(key: $0.key, value: $0.value) }
         pending = [:]
         if !rows.isEmpty { node.store.change(counts: .merge(rows)) }
-    }
-
-    /// The figures of the versions that are active on this node.
-    private var ownFigures: [FunctionFigures] {
-        node.deploys.runtime.states.prefix(Cluster.Limits.functionFiguresCount).compactMap {
-            guard let version = $0.version else { return nil }
-            return FunctionFigures(
-                name: $0.name,
-                digest: version.digest,
-                calls: UInt64(version.tally.calls),
-                failed: CallFailure.allCases.reduce(0) { $0 + UInt64(version.tally.failures($1)) }
-            )
-        }
-    }
-
-    private func sendFigures(evenIfUnchanged: Bool) {
-        let own: [FunctionFigures] = ownFigures
-        guard own != sentFigures || evenIfUnchanged && !own.isEmpty else { return }
-        sentFigures = own
-        for peer in exchange.peers { node.peers.send(.counts(.functions(own)), to: peer) }
     }
 
     private var today: UInt16 { CountKey.day(ofMillis: Clock.wallMilliseconds()) }

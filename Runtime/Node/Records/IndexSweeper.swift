@@ -46,9 +46,8 @@ final class IndexSweeper {
 
     /// Once a tick.
     func tick(now: UInt64) {
-        // An erased write is a part of format 4, and a node without a lease may lack records.
-        guard now >= dueNanos, node.holders == nil, node.catalog.has(.indexErasure),
-            !node.purges.isWaiting,
+        // A node without a lease may lack records.
+        guard now >= dueNanos, node.holders == nil, !node.purges.isWaiting,
             node.lease.current.permitsAllow(now: now, boundNanos: node.config.stalenessBoundNanos)
         else { return }
         do {

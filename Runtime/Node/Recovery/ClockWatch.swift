@@ -78,14 +78,13 @@ final class ClockWatch {
     /// On a cache node: an upstream node has answered a lookup that was sent at `sentNanos`.
     func heard(wallMillis: UInt64, fromUpstream id: NodeID, sentNanos: UInt64) {
         let now: UInt64 = Clock.kernelNanoseconds()
-        guard now <= sentNanos + Cluster.Limits.clockAnswerNanos, node.catalog.has(.majorityClock)
-        else { return }
+        guard now <= sentNanos + Cluster.Limits.clockAnswerNanos else { return }
         majority.heard(wallMillis: wallMillis, from: id, afterNanos: sentNanos, nowNanos: now)
         judge(among: [id])
     }
 
     private func send(to id: NodeID) {
-        let wall: UInt64 = node.catalog.has(.majorityClock) ? Clock.machineMilliseconds() : 0
+        let wall: UInt64 = Clock.machineMilliseconds()
         let word = known.word(to: id, nowNanos: Clock.kernelNanoseconds(), wallMillis: wall)
         node.peers.send(word, to: id)
     }

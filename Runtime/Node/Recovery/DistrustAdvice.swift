@@ -67,8 +67,7 @@ extension NodeLoop {
         case .outdatedCopy: kind = .bad
         // Otherwise the node is unready, and that finding names the command.
         case .tooFewTrusted where proof.isInContact(now: Clock.bootNanoseconds()): kind = .bad
-        // A node of an earlier release would take a note for a warning.
-        case .unconfirmedDowntime where catalog.has(.essentialStreams): kind = .note
+        case .unconfirmedDowntime: kind = .note
         default: return []
         }
         let cause: String = distrust.state.rawValue

@@ -53,15 +53,13 @@ final class DeepVerification {
 
     private func begin(_ peers: [KnownPeer], now: RunningTime) {
         requestsCount += 1
-        let isUnderstood = node.catalog.has(.repairCuts)
-        let others = isUnderstood ? peers : []
         request = Request(
             number: requestsCount,
             deadline: Deadline(after: Limits.deepVerificationNanos, from: now),
-            awaited: Set(others.filter(\.isLinked).map(\.node)),
-            silent: Set(others.filter { !$0.isLinked }.map(\.node))
+            awaited: Set(peers.filter(\.isLinked).map(\.node)),
+            silent: Set(peers.filter { !$0.isLinked }.map(\.node))
         )
-        for peer in others where peer.isLinked {
+        for peer in peers where peer.isLinked {
             node.peers.send(.repair(requestsCount, .verify), to: peer.node)
         }
         waiting[node.identity.nodeID] = requestsCount

@@ -56,9 +56,9 @@ final class HistoryRepairDriver {
         for order: RepairOrder?,
         then done: @escaping (RepairReport) -> Void
     ) {
-        guard let order, node.catalog.has(.historyRepair),
-            report.failure == nil || report.failure == .incomplete
-        else { return done(report) }
+        guard let order, report.failure == nil || report.failure == .incomplete else {
+            return done(report)
+        }
         let isScheduled: Bool = order.exchange == nil && !order.isForJoining
         // A damaged node retries every second, and its suppression records come first.
         if isScheduled, node.core.isDamaged { return done(report) }
@@ -129,7 +129,7 @@ final class HistoryRepairDriver {
     /// Restores the time from which the history is complete, as far as no row is missing.
     private func closeGaps() {
         closeGapsAt = nil
-        guard node.catalog.has(.historyGaps), !node.core.isDamaged else { return }
+        guard !node.core.isDamaged else { return }
         let horizons: [TenantID: [Reason: UInt64]] = node.catalog.horizons(
             nowMillis: node.now().wallMillis
         )

@@ -33,12 +33,6 @@ final class SettingsRepairDriver {
         machine = SettingsRepair(isDamaged: node.identity.damage.registers > 0)
     }
 
-    /// The disk's format counts too, because the setting `format` may be the damaged one.
-    private var isFinalized: Bool {
-        node.catalog.has(.settingsRepair)
-            || Feature.settingsRepair.isAvailable(in: UInt16(clamping: node.identity.format))
-    }
-
     /// Whether no other node has a setting that this node has lost.
     var hasAllSettings: Bool {
         let all: [NodeID] = node.repairPeers.map(\.node) + node.core.votersInForce.slots.map(\.node)
@@ -53,7 +47,7 @@ final class SettingsRepairDriver {
     ) {
         // Two nodes do not compare records until both have the same purge orders.
         let passes: [RepairFailure?] = [nil, .incomplete, .notReady]
-        guard let order, isFinalized, passes.contains(records.failure) else { return done(records) }
+        guard let order, passes.contains(records.failure) else { return done(records) }
         compare(with: records.peer, isDry: order.isDry) { [unowned self] settings in
             var report: RepairReport = records
             report.settings = settings
@@ -86,7 +80,7 @@ final class SettingsRepairDriver {
 
     /// Once a tick.
     func tick(now: UInt64) {
-        guard machine.isDamaged, isFinalized, comparisons.isEmpty, now >= retryNanos else { return }
+        guard machine.isDamaged, comparisons.isEmpty, now >= retryNanos else { return }
         let linked: [NodeID] = node.peers.peers.map(\.node).sorted { $0.raw < $1.raw }
         guard !linked.isEmpty else { return }
         retryNanos = now + Limits.damagedRetryNanos
@@ -191,6 +185,6 @@ final class SettingsRepairDriver {
         // The stored name depends on the founder, whose setting may be one of these.
         var known: Signatories = node.signatories
         for register in registers where known.founder == nil { known.keep(register) }
-        return registers.map { known.filed($0, hasOthers: node.peers.seesFinalized) }
+        return registers.map { known.filed($0, hasOthers: node.peers.seesCluster) }
     }
 }

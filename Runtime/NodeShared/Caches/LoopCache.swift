@@ -64,8 +64,6 @@ package final class LoopCache {
     private var tickets: [Ticket: (caller: Caller, query: Query)] = [:]
     private var ticketsCount: UInt64 = 0
     private var policy: ScanPolicy = ScanPolicy()
-    /// Whether every upstream node understands scans.
-    private var mayScan: Bool = false
     /// The requests whose scan has not ended.
     private var scanning: Set<Caller> = []
     private var scanTickets: [Ticket: Caller] = [:]
@@ -96,16 +94,13 @@ package final class LoopCache {
         machine = Cache(bounds: bounds)
     }
 
-    /// Takes the format that the cluster has finalized, and its holds.
-    package func adopt(format: UInt16?, eras: Eras) {
-        mayScan = Feature.scans.isAvailable(in: format)
-        machine.learn(eras)
-    }
+    /// Takes the cluster's restore generations.
+    package func adopt(_ eras: Eras) { machine.learn(eras) }
 
-    /// Checks of a large batch to judge in one turn; nil before scans are possible.
+    /// Checks of a large batch to judge in one turn.
     ///
     /// Each piece waits for a round trip, and hashing this many takes under a millisecond.
-    package var scanPieceCount: Int? { mayScan ? 2 * Scan.queriesCount : nil }
+    package var scanPieceCount: Int { 2 * Scan.queriesCount }
 
     // MARK: judging
 
@@ -179,7 +174,7 @@ package final class LoopCache {
         let positions: [Int] = found.missed
         guard !positions.isEmpty else { return found.verdicts }
         // What a scan has left open, and what was looked up before, needs the records.
-        guard mayScan, !found.isScanned, askings[caller] == nil,
+        guard !found.isScanned, askings[caller] == nil,
             policy.choosesScan(queries, missed: positions, in: machine, now: now.bootNanos)
         else {
             for at in positions {
@@ -251,7 +246,7 @@ package final class LoopCache {
     package func ask(_ query: Query, now: Instant, resume: @escaping (CacheMiss) -> Void) {
         let miss: CacheMiss = CacheMiss(query, resume)
         let queries: [Query?] = [query]
-        guard mayScan, policy.choosesScan(queries, missed: [0], in: machine, now: now.bootNanos)
+        guard policy.choosesScan(queries, missed: [0], in: machine, now: now.bootNanos)
         else { return lookUp(miss, now) }
         metrics.cacheMisses.add()
         metrics.cacheScanned.add()

@@ -91,9 +91,6 @@ extension View {
                 let state = state(of: all, keys: keys, hasCorruptRecord: isCorrupt, now: now)
                 isWhole = state == .complete
             }
-            for at in marks.indices where marks[at].mark.map({ !maySend($0) }) == true {
-                marks[at] = KeyedMark(key: marks[at].key, mark: nil)
-            }
             found.append(PersonReading(marks: marks, isWhole: isWhole))
         }
         return found

@@ -96,11 +96,6 @@ package struct View: ~Copyable {
         return false
     }
 
-    /// Whether every other node can decode a record; until then it counts as damaged towards them.
-    func maySend(_ mark: Mark) -> Bool {
-        !mark.needsFormat4 || crossCheck.catalog?.has(.largeRecords) == true
-    }
-
     /// The newest proof of freshness.
     package mutating func vouch(_ lease: Lease) { self.lease = lease }
 
@@ -223,7 +218,7 @@ package struct View: ~Copyable {
                 }
                 if assembly.joins(key) { continue }
                 let stored = try reader.mark(key)
-                if case .present(let mark) = stored, maySend(mark) {
+                if case .present(let mark) = stored {
                     assembly.take(.mark(key, mark))
                 } else if stored == .absent, !isDamaged, try isLost(key, budget: &lostBudget) {
                     assembly.passLost()
@@ -292,9 +287,7 @@ package struct View: ~Copyable {
         gaps.hasDamage = read.hasDamage
         if orChanged, !gaps.hasDamage { gaps.hasDamage = try hasLost(any: ids, read.marks) }
         if gaps.hasDamage { reader.reportCorruption() }
-        let sendable = read.marks.filter { maySend($0.mark) }
-        if sendable.count < read.marks.count { gaps.isCapped = true }
-        let found = sendable.map {
+        let found = read.marks.map {
             RepairFound(id: $0.id, row: RepairRow(key: $0.key, mark: $0.mark), isExact: $0.isExact)
         }
         return (found, gaps)

@@ -6,8 +6,8 @@
 //
 // The cluster's key still says who belongs: it seals both hellos, public keys and all, and is mixed
 // into what the two agree on, together with a hash of the hellos as they were sent. So whoever
-// stands between the nodes can neither put a key of his own in place of one of theirs, nor take the
-// keys or a version out and be spoken to as a release that had none.
+// stands between the nodes can neither put a key of his own in place of one of theirs, nor take a
+// version out.
 //
 // Source: RFC 7748 (X25519); RFC 8446, 7.1 (the secret before as salt of the next).
 
@@ -15,8 +15,6 @@ internal import Crypto
 
 /// The key pair of one side of one connection; gone with its last copy.
 struct PeerExchange {
-    /// The first version of the protocol whose hellos carry a public key.
-    static let version: UInt16 = 3
     /// Bytes of a public key.
     static let keyBytes = 32
 

@@ -51,13 +51,14 @@ extension PeerLink {
 
     /// Says our hello.
     func greet(under secret: PeerSecret, answering: HandshakeRandom?) {
-        exchange = server.identity.hasFreshKeys ? PeerExchange() : nil
+        let fresh: PeerExchange = PeerExchange()
+        exchange = fresh
         greeting = PeerHello.sealed(
             server.identity,
             under: secret,
             random: random,
             answering: answering,
-            exchange: exchange
+            publicKey: fresh.publicKey
         )
         output.append(contentsOf: greeting)
         markDirty()
@@ -69,11 +70,11 @@ extension PeerLink {
             exchange = nil
             greeting = []
         }
-        guard let exchange, let theirs = hello.publicKey else { return hello.secret }
+        guard let exchange else { throw .malformed }
         let isDialer = dialed != nil
         return try exchange.joined(
             hello.secret,
-            with: theirs,
+            with: hello.publicKey,
             dialer: isDialer ? greeting : heard,
             acceptor: isDialer ? heard : greeting
         )
@@ -240,7 +241,6 @@ extension PeerLink {
         guard let challenge, challenge.stamp == stamp, let peer else { return }
         self.challenge = nil
         server.reportClone(of: peer, challenge.by)
-        // An earlier version passes over it, and takes writes that nobody hears of meanwhile.
         say(.cloned, challenge.by.address.span)
     }
 

@@ -11,9 +11,6 @@
 //       | <---------------- ready (or farewell) ---- |  linked
 //
 // The acceptor says nothing until the dialer has shown the key, so a scan of ports learns nothing.
-//
-// A release before version 3 of the protocol passes over the public key and sends none. Whether one
-// has to be there is said by the versions beside it, under the same seal.
 
 internal import Suppression
 
@@ -26,8 +23,8 @@ struct PeerHello {
     let identity: PeerIdentity
     let secret: PeerSecret
     let random: HandshakeRandom
-    /// Of this connection alone; nil from a release that has none.
-    let publicKey: [UInt8]?
+    /// Of this connection alone.
+    let publicKey: [UInt8]
     /// Bytes that it took.
     let count: Int
 
@@ -35,16 +32,15 @@ struct PeerHello {
     ///
     /// - Parameters:
     ///   - answering: the dialer's random if we accepted; nil if we dialed.
-    ///   - exchange: our fresh keys; there if and only if the identity names their version.
+    ///   - publicKey: our fresh key.
     static func sealed(
         _ identity: PeerIdentity,
         under secret: PeerSecret,
         random: HandshakeRandom,
         answering: HandshakeRandom? = nil,
-        exchange: PeerExchange? = nil
+        publicKey: [UInt8]
     ) -> [UInt8] {
-        precondition(identity.hasFreshKeys == (exchange != nil), "a hello says what it has")
-        let plain = identity.encoded() + (exchange?.publicKey ?? [])
+        let plain = identity.encoded() + publicKey
         var bytes = magic
         bytes.append(bigEndian: secret.id)
         bytes.append(bigEndian: random.high)
@@ -94,12 +90,15 @@ struct PeerHello {
             guard let plain else { throw PeerEnd.forged }
             var fields = ByteCursor()
             let identity = try PeerIdentity.decode(plain.span, at: &fields)
+            // A hello without a key is refused by its versions, so that the log names the cause.
+            guard fields.offset < plain.count else {
+                throw PeerEnd.otherProtocol(identity.protocolRange)
+            }
             return PeerHello(
                 identity: identity,
                 secret: secret,
                 random: random,
-                publicKey: identity.hasFreshKeys
-                    ? try fields.take(PeerExchange.keyBytes, of: plain.span) : nil,
+                publicKey: try fields.take(PeerExchange.keyBytes, of: plain.span),
                 count: end
             )
         } catch let end as PeerEnd {

@@ -2,7 +2,7 @@
 //
 //     version 1 | node u64 | epoch u64 | cluster u64 | lowest u16 | highest u16 | flags u8
 //     | name | zone | region | address            each a u16 length and that many bytes
-//     | a fresh public key, 32 bytes, if `highest` is 3 or above (PeerHello)
+//     | a fresh public key, 32 bytes (PeerHello)
 //     | whatever later versions add, which earlier ones pass over
 //
 // A member of the cluster wrote it, as it was sealed under the cluster's key. It is checked all the
@@ -67,14 +67,21 @@ public struct PeerIdentity: Equatable, Sendable {
         return lowest <= highest ? highest : nil
     }
 
-    /// Its hellos carry a fresh public key.
-    var hasFreshKeys: Bool { protocolRange.upperBound >= PeerExchange.version }
+    /// A member of a cluster that was not finalized on `Format.oldestLive`.
+    ///
+    /// It could pass writes on to older nodes, which would misread them. Empty nodes and cache
+    /// nodes of release 0.9.0 offer old versions in any cluster.
+    private var isUnfinalized: Bool {
+        holdsAll && clusterID != 0 && protocolRange.lowerBound < Format.oldestLive
+    }
 
-    /// Why these two can have no link; nil if they can. Both sides come to the same answer.
+    /// Why this node refuses a link with the other; nil if it does not.
     func refusal(of other: PeerIdentity) -> PeerEnd? {
         let isSameCluster = clusterID == other.clusterID
         if !isSameCluster, clusterID != 0, other.clusterID != 0 { return .otherCluster }
-        if agreed(with: other) == nil { return .otherProtocol(other.protocolRange) }
+        if agreed(with: other) == nil || other.isUnfinalized {
+            return .otherProtocol(other.protocolRange)
+        }
         if node == other.node { return epoch == other.epoch ? .ourselves : .cloned }
         return nil
     }

@@ -180,7 +180,7 @@ final class PeerLink {
     }
 
     private func confirmDatagrams() {
-        guard server.backsUpDatagrams, path.owesConfirmation else { return }
+        guard path.owesConfirmation else { return }
         let nothing: [UInt8] = []
         path.owesConfirmation = !say(.packetsArrive, nothing.span)
     }

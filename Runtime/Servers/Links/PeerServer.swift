@@ -25,10 +25,6 @@ public final class PeerServer {
     }
     /// What the next hellos may be sealed under; `accept` also judges links that stand.
     public var keys: PeerKeys
-    /// Whether evicted nodes may connect to hand over their suppressions.
-    public var acceptsHandovers: Bool = false
-    /// Whether packets also go over TCP while UDP is not known to work.
-    public var backsUpDatagrams: Bool = false
 
     /// Unless this is nil, every connection uses a site key, and `keys` has no effect.
     var site: SiteRole?
@@ -194,8 +190,7 @@ public final class PeerServer {
 
     /// An evicted node may connect only to hand over, and no other node may connect for that.
     func admits(_ peer: PeerIdentity) -> Bool {
-        let isEvicted: Bool = evicted.contains(peer.node)
-        return peer.isHandingOver ? isEvicted && acceptsHandovers : !isEvicted
+        peer.isHandingOver == evicted.contains(peer.node)
     }
 
     /// Ends a link with a farewell; `unlinked` follows. A dialed address is dialed again.
@@ -237,7 +232,7 @@ public final class PeerServer {
     /// - Returns: false if there is no link, or the kernel did not take it; nothing is queued.
     @discardableResult
     public func sendDatagram(to node: NodeID, _ bytes: Span<UInt8>) -> Bool {
-        if backsUpDatagrams, let id = pairs.link(with: node) { byID[id]?.backUpDatagram(bytes) }
+        if let id = pairs.link(with: node) { byID[id]?.backUpDatagram(bytes) }
         guard let datagrams, let id = pairs.link(with: node),
             let sealed = byID[id]?.sealDatagram(bytes),
             datagrams.send(sealed.packet.span, to: sealed.to)

@@ -3,29 +3,8 @@
 //     96 rows        count u16; each: key (u16 length) | value u64
 //     97 summary     after (u16 length) | digest u64 of the page of rows after that key
 //     98 want        after (u16 length)
-//     99 functions   count u8; each: name, digest (u16 length each) | calls u64 | failed u64
 
 public import Suppression
-
-/// How often the active version of a function has run on one node since the node started.
-public struct FunctionFigures: Equatable, Sendable {
-    /// The function.
-    public let name: String
-    /// The version, in hexadecimal digits.
-    public let digest: String
-    /// All calls.
-    public let calls: UInt64
-    /// The calls that failed.
-    public let failed: UInt64
-
-    /// Creates the figures of one version.
-    public init(name: String, digest: String, calls: UInt64, failed: UInt64) {
-        self.name = name
-        self.digest = digest
-        self.calls = calls
-        self.failed = failed
-    }
-}
 
 /// A message of the exchange of counts.
 public enum CountMessage: Equatable, Sendable {
@@ -35,10 +14,8 @@ public enum CountMessage: Equatable, Sendable {
     case summary(after: [UInt8], digest: UInt64)
     /// Asks for that page.
     case want(after: [UInt8])
-    /// The sender's figures of its deployed functions.
-    case functions([FunctionFigures])
 
-    static let kinds: ClosedRange<UInt8> = 96...99
+    static let kinds: ClosedRange<UInt8> = 96...98
 
     func encode(into out: inout [UInt8]) {
         switch self {
@@ -53,15 +30,6 @@ public enum CountMessage: Equatable, Sendable {
         case .want(let after):
             out.append(98)
             out.append(field: after)
-        case .functions(let all):
-            out.append(99)
-            out.append(UInt8(all.count))
-            for figures in all {
-                out.append(field: Array(figures.name.utf8))
-                out.append(field: Array(figures.digest.utf8))
-                out.append(bigEndian: figures.calls)
-                out.append(bigEndian: figures.failed)
-            }
         }
     }
 
@@ -79,20 +47,7 @@ public enum CountMessage: Equatable, Sendable {
         case 97:
             let after: [UInt8] = try cursor.field(bytes, limit: Limits.countKeyBytes)
             self = .summary(after: after, digest: try cursor.u64(bytes))
-        case 98: self = .want(after: try cursor.field(bytes, limit: Limits.countKeyBytes))
-        default:
-            var all: [FunctionFigures] = []
-            for _ in 0..<(try cursor.u8(bytes)) {
-                all.append(
-                    FunctionFigures(
-                        name: try cursor.asciiName(bytes),
-                        digest: try cursor.asciiName(bytes),
-                        calls: try cursor.u64(bytes),
-                        failed: try cursor.u64(bytes)
-                    )
-                )
-            }
-            self = .functions(all)
+        default: self = .want(after: try cursor.field(bytes, limit: Limits.countKeyBytes))
         }
     }
 }
@@ -101,13 +56,5 @@ extension [UInt8] {
     mutating func append(row: CountRow) {
         append(field: row.key)
         append(bigEndian: row.value)
-    }
-}
-
-extension ByteCursor {
-    fileprivate mutating func asciiName(_ bytes: Span<UInt8>) throws(DecodeError) -> String {
-        let text: [UInt8] = try field(bytes, limit: Limits.nameBytes)
-        guard text.allSatisfy({ (0x21...0x7E).contains($0) }) else { throw .malformed }
-        return String(decoding: text, as: UTF8.self)
     }
 }

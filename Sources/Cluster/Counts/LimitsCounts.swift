@@ -10,6 +10,4 @@ extension Limits {
     static let countSweepNanos: UInt64 = 30_000_000_000
     /// Bytes of a row's key: tenant, kind and tag hash, and a name of 64 bytes.
     static let countKeyBytes: Int = 76
-    /// Function versions whose figures a node reports.
-    public static let functionFiguresCount: Int = 255
 }

@@ -10,7 +10,7 @@
 //     5 news    0, 0                                  anybody
 //
 // Version 2 is a ping or an ack with `held`, a hash of what the sender has committed (DESIGN 7);
-// all else is version 1 and has no such field, and who speaks version 1 is sent nothing else.
+// all else is version 1 and has no such field.
 //
 //     record: node u64 | epoch u64 | incarnation u64 | state u8 | holds u8 | accuser u64, 0 nobody
 //             | name | zone | region | address        each a u16 length and that many bytes
@@ -44,8 +44,6 @@ public struct MemberPacket: Equatable, Sendable {
     static let headBytes = 23
     /// The same with it.
     static let headMostBytes = headBytes + 8
-    /// The first version of the protocol that has `held`.
-    public static let heldVersion: UInt16 = 2
 
     /// What it is for.
     public let kind: Kind
@@ -78,16 +76,13 @@ public struct MemberPacket: Equatable, Sendable {
     }
 
     /// Appends the whole packet.
-    ///
-    /// - Parameter version: of the protocol, as the receiver speaks it.
-    public func encode(into out: inout [UInt8], version: UInt16 = heldVersion) {
-        let said = version < MemberPacket.heldVersion ? nil : held
-        out.append(said == nil ? 1 : 2)
+    public func encode(into out: inout [UInt8]) {
+        out.append(held == nil ? 1 : 2)
         out.append(kind.rawValue)
         out.append(bigEndian: number)
         out.append(bigEndian: subject.raw)
         out.append(bigEndian: hash)
-        if let said { out.append(bigEndian: said) }
+        if let held { out.append(bigEndian: held) }
         out.append(UInt8(records.count))
         for record in records { record.encode(into: &out) }
     }

@@ -32,11 +32,11 @@ public struct NodeProfile: Equatable, Sendable {
     public var isAdminExposed: Bool
     /// The node's only backups are on the disk of its data directory.
     public var hasBackupsOnDataDisk: Bool
-    /// The admin listener serves `/metrics` without a key, as in every release before 0.6.0.
+    /// The admin listener serves `/metrics` without a key.
     public var hasKeylessMetrics: Bool = true
     /// Those of the node and of its cache nodes; sent since format 6.
     public var limitations: Limitations = []
-    /// The node's findings; nil before format 5.
+    /// The node's findings; nil while it has no connection.
     public var health: HealthReport?
 
     /// Puts a profile together.

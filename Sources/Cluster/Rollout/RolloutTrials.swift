@@ -10,8 +10,7 @@
 // alone; one that serves goes to the version before it, where there is one: never to what the nodes
 // came with.
 //
-// No node votes against an active version that is pinned, such as a `check`. The vote is withheld
-// rather than ignored, because a voter of an earlier release would count it.
+// No node votes against an active version that is pinned, such as a `check`.
 //
 // A watched canary needs no votes, because the voters may get no requests. Any node's report ends
 // it, but the voter that writes this needs a newer lease: cut off, it could undo a later deploy.

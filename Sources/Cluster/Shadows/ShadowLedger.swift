@@ -13,7 +13,7 @@ public struct ShadowLedger: Sendable {
         case reporting
         /// It is connected and does not run the shadow yet.
         case loading
-        /// It runs the shadow and sends no counts: it or its upstream node has release 0.7.0.
+        /// It runs the shadow, and no counts have arrived from it.
         case silent
         /// It may have seen differences that this node does not know.
         case lost

@@ -24,16 +24,10 @@ public enum DomainRules: UInt8, Comparable, Sendable {
     public static func < (a: DomainRules, b: DomainRules) -> Bool { a.rawValue < b.rawValue }
 
     /// The settings that enable domain rules, each to be written when the one before is durable.
-    ///
-    /// - Returns: nil while a node of an earlier release may be running.
     public static func steps(
         enabling tenant: TenantID,
-        format: UInt16?,
         bugs: SeededBugs = SeededBugs()
-    ) -> [Setting]? {
-        guard Feature.domainRules.isAvailable(in: format) || bugs.has(.enabledBeforeFinalize) else {
-            return nil
-        }
+    ) -> [Setting] {
         let stages: [DomainRules] = bugs.has(.enabledInOneStep) ? [.on] : [.reading, .on]
         return stages.map { .domainRules(tenant, $0) }
     }

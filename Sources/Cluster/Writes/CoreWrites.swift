@@ -128,7 +128,7 @@ extension Core {
             var label: CountLabel? = request.label.map {
                 CountRules().label($0, source: source, onto: standing.mark, atSeconds: seconds)
             }
-            if standing.keepsBounceDay, key.reason == .softBounce, !source.isBulk, end > asked {
+            if key.reason == .softBounce, !source.isBulk, end > asked {
                 label = label?.late(byDays: end / 86_400 - asked / 86_400)
             }
             let suppression = SuppressingDot(

@@ -21,10 +21,6 @@ public struct Standing: Equatable, Sendable {
     public private(set) var mark: Mark?
     /// Whether all that the key would stop is stopped already, by its mark or by another for good.
     public private(set) var isStopped: Bool
-    /// Whether a repeated suppression may record when the first began, which needs format 4.
-    public var keepsSince: Bool = false
-    /// Whether a late soft bounce may record its own day, which needs format 5.
-    public var keepsBounceDay: Bool = false
     /// When an imported suppression began in the cluster that exported it; 0 if unknown.
     package var exportedSinceMillis: UInt64 = 0
 
@@ -51,8 +47,7 @@ public struct Standing: Equatable, Sendable {
 
     /// When the active suppression that a new write of `origin` replaces began; 0 if there is none.
     func sinceMillis(of origin: Origin, nowSeconds: UInt64) -> UInt64 {
-        guard keepsSince,
-            let earlier = mark?.suppressions.first(where: { $0.dot.origin == origin }),
+        guard let earlier = mark?.suppressions.first(where: { $0.dot.origin == origin }),
             earlier.isLive(atSeconds: nowSeconds)
         else { return exportedSinceMillis }
         return earlier.since.wallMillis

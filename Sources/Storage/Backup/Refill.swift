@@ -40,7 +40,7 @@ public struct Refill {
         where isThere(directory + "/" + name) {
             throw .unsupported("\(directory) holds data already: name an empty directory")
         }
-        format = options.format
+        format = UInt64(options.format)
         opening = try Opening.begin(directory, options)
         let transaction = try WriteTransaction(opening.state.environment)
         let meta = opening.state.tables.meta

@@ -223,14 +223,12 @@ struct Checkpoint {
     ) throws(StorageError) {
         let since = try transaction.number(.historyFrom, in: tables.meta)
         guard hasLearned || since == nil || !gaps.isEmpty || hasUnlistedGaps else { return }
-        let format: UInt64 = try transaction.number(.format, in: tables.meta) ?? 0
-        let listsGaps: Bool = format >= Format.historyGaps
-        let moves: Bool = hasLearned || listsGaps && !gaps.isEmpty
+        let moves: Bool = hasLearned || !gaps.isEmpty
         let now: UInt64 = wallMillis()
         // A new node also has every change from before its first checkpoint.
         let from: UInt64 = moves ? now : since ?? min(emptyAtMillis ?? .max, now)
         try transaction.set(.historyFrom, to: from, in: tables.meta)
-        guard listsGaps, let since else { return }
+        guard let since else { return }
         let unlisted: UInt64 = hasUnlistedGaps ? now : 0
         try transaction.keep(gaps, moving: (since, from), unlistedMillis: unlisted, tables)
     }
@@ -273,7 +271,7 @@ struct Checkpoint {
         var at = order.startIndex
         var encoded: [UInt8] = []
         var room = TransactionBudget(leaves: leaves)
-        var counts = try CountBatch(transaction, tables)
+        var counts = CountBatch(tables)
         let cursor = try transaction.cursor(tables.marks)
         var prefetchedEnd: Int = at
         while at < order.endIndex, !room.isUsedUp {

@@ -43,16 +43,7 @@ extension Checkpoint {
     /// From now on the state is written in this format.
     func raise(to format: UInt64) throws(StorageError) {
         let transaction = try WriteTransaction(environment)
-        let before: UInt64 = try transaction.number(.format, in: tables.meta) ?? 0
-        if before < Format.counts, format >= Format.counts {
-            try transaction.set(.eventsFrom, to: wallMillis(), in: tables.meta)
-        }
-        if before < Format.countsExpired, format >= Format.countsExpired {
-            try transaction.beginCountsExpired(nowMillis: wallMillis(), tables)
-        }
         try transaction.set(.format, to: format, in: tables.meta)
-        _ = try transaction.settingsSum(tables)
-        try transaction.beginSums(tables)
         try transaction.commit()
     }
 

@@ -9,11 +9,6 @@
 
 internal import Suppression
 
-extension Format {
-    /// Since this format the table `feed` has an index over all tenants.
-    static let feedIndex: UInt64 = 7
-}
-
 /// The index rows of one checkpoint.
 struct FeedIndex {
     fileprivate typealias Run = (tenant: TenantID, last: UInt64)
@@ -27,15 +22,12 @@ struct FeedIndex {
         runs.append((tenant, sequence))
     }
 
-    /// Stores the rows if the format allows it; `watermark` precedes their first entry.
+    /// Stores the rows; `watermark` precedes their first entry.
     func write(
         after watermark: UInt64,
         _ transaction: borrowing WriteTransaction,
         _ tables: StateTables
     ) throws(StorageError) {
-        guard try transaction.number(.format, in: tables.meta) ?? 0 >= Format.feedIndex else {
-            return
-        }
         if (try? transaction.number(.feedIndexStart, in: tables.meta)) == nil {
             try transaction.set(.feedIndexStart, to: watermark, in: tables.meta)
         }

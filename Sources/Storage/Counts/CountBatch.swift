@@ -6,11 +6,6 @@
 
 internal import Suppression
 
-extension Format {
-    /// Since this one, suppressions carry labels, and nodes keep counts and events.
-    static let counts: UInt64 = 4
-}
-
 /// Collects counts and events until `write`.
 struct CountBatch {
     private struct Entry {
@@ -24,15 +19,10 @@ struct CountBatch {
 
     private let rules: CountRules = CountRules()
     private let tables: StateTables
-    private let listsUnlabelled: Bool
     private var entries: [Entry] = []
     private var erasureKey: [UInt8] = []
 
-    init(_ transaction: borrowing WriteTransaction, _ tables: StateTables) throws(StorageError) {
-        self.tables = tables
-        // A label shows that the cluster is finalized, even before this node's format says so.
-        listsUnlabelled = try transaction.number(.format, in: tables.meta) ?? 0 >= Format.counts
-    }
+    init(_ tables: StateTables) { self.tables = tables }
 
     /// Adds the single write that has created a record, at which `cursor` stands.
     mutating func add(
@@ -49,7 +39,7 @@ struct CountBatch {
             var known: KnownFirsts = KnownFirsts(past.map(\.suppression), timedBy: past)
             isCounted = !rules.counted(record, onto: Mark(), known: &known).isEmpty
         }
-        var isListed: Bool = lists(one, key)
+        var isListed: Bool = rules.isListed(one, of: key)
         if isListed, try hasErasureRecord(key.person, cursor) {
             isListed = try !transaction.isErased(key.person, tables)
         }
@@ -89,7 +79,9 @@ struct CountBatch {
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
         let key: MarkKey = passage.key
-        let before: [SuppressingDot] = passage.before.suppressions.filter { lists($0, key) }
+        let before: [SuppressingDot] = passage.before.suppressions.filter {
+            rules.isListed($0, of: key)
+        }
         guard !before.isEmpty || passage.arrivals.contains(where: { !$0.change.isImport }) else {
             return
         }
@@ -102,7 +94,7 @@ struct CountBatch {
             if case .list = change.body { continue }
             for one in change.mark(nth).suppressions {
                 let isListed: Bool =
-                    !isErased && lists(one, key) ? try isKept(one, passage, transaction) : false
+                    !isErased && rules.isListed(one, of: key) ? try isKept(one, passage, transaction) : false
                 add(one, key, isListed: isListed, isCounted: remaining.contains(one.dot))
                 remaining.removeAll { $0 == one.dot }
             }
@@ -202,10 +194,6 @@ struct CountBatch {
         erasureKey.removeAll(keepingCapacity: true)
         person.erasure.encode(into: &erasureKey)
         return try cursor.has(erasureKey)
-    }
-
-    private func lists(_ one: SuppressingDot, _ key: MarkKey) -> Bool {
-        (listsUnlabelled || one.label != CountLabel()) && rules.isListed(one, of: key)
     }
 
     /// Whether the record or its history has the suppression.

@@ -3,15 +3,9 @@
 // A suppression that is in neither the record nor its history has not been counted, unless the node
 // has deleted it. An erasure leaves its own record as a trace, and retention leaves a time in
 // `meta`. Without that time, a longer retention period would let repair copy a deleted row back
-// from a peer, and the node would count it again. Before format 8 retention leaves no trace, so the
-// node assumes that it may have deleted any suppression that was removed or can expire.
+// from a peer, and the node would count it again.
 
 internal import Suppression
-
-extension Format {
-    /// The first format whose state has `counts_expired`.
-    static let countsExpired: UInt64 = 8
-}
 
 extension KnownFirsts {
     /// Takes the times of removal from history rows, where 0 and 1 mean that there is no time.
@@ -54,20 +48,9 @@ extension WriteTransaction {
         try set(.countsExpired, to: one.time.wallMillis, in: tables.meta)
     }
 
-    /// Records at the upgrade to format 8 that retention may have deleted any earlier suppression.
-    func beginCountsExpired(nowMillis: UInt64, _ tables: StateTables) throws(StorageError) {
-        // A new directory has counted nothing, so it cannot count a suppression again.
-        guard try firstKey(from: [0], in: tables.counts) != nil else { return }
-        try set(.countsExpired, to: nowMillis, in: tables.meta)
-    }
-
-    /// Returns `UInt64.max` if the time is unknown: before format 8, or if its row is unreadable.
+    /// Returns `UInt64.max` if the row is unreadable.
     private func countsExpiredMillis(_ tables: StateTables) -> UInt64 {
-        do {
-            let format: UInt64 = try number(.format, in: tables.meta) ?? 0
-            guard format >= Format.countsExpired else { return .max }
-            return try number(.countsExpired, in: tables.meta) ?? 0
-        } catch { return .max }
+        do { return try number(.countsExpired, in: tables.meta) ?? 0 } catch { return .max }
     }
 
     private func hasDamagedHistory(

@@ -105,22 +105,9 @@ enum MetaName: String {
     }
 }
 
-/// The layouts of this version; see Docs/internals/formats.md.
-public enum Format {
-    /// The newest one, N. Both files say which one they are written in, and what was found is
-    /// written until `raise`, so that the version before can be started again.
-    public static let newest: UInt64 = 9
-    /// The format of release 0.1.0, whose clusters every later release can join.
-    public static let firstReleased: UInt64 = 2
-    /// Since this one a log keeps merged states without the dots that their marks name.
-    static let brief: UInt64 = 2
-    /// Since this one the log may lie in segments, and a start moves it there.
-    static let segments: UInt64 = 3
-    /// Since this one the state has `settings_sum`.
-    static let settingsSum: UInt64 = 5
-
+extension Format {
     /// Refuses what a newer version wrote; every older format is read.
-    static func admit(_ found: UInt64, newest: UInt64) throws(StorageError) {
+    static func admit(_ found: UInt64, newest: UInt16) throws(StorageError) {
         guard found > 0 else { throw .corrupt("the data has the invalid disk format 0") }
         let number = UInt32(truncatingIfNeeded: found)
         let ours = UInt32(truncatingIfNeeded: newest)

@@ -41,17 +41,11 @@ struct Opening {
     let isJoining: Bool
     /// The life that the log named before this one.
     let logEpoch: UInt64
-    /// What each file is written in.
-    let formats: Formats
+    /// The older of the files' formats, which differ when a life ended between raising the two.
+    let format: UInt64
     /// The newest generation of the log's segments that log.mdb names; nil without segments.
     let generation: UInt64?
     let watermark: UInt64
-}
-
-/// The formats of the two files; they differ when a life ended between raising one and the other.
-struct Formats {
-    let state: UInt64
-    let log: UInt64
 }
 
 /// What one environment says about itself.
@@ -91,8 +85,8 @@ extension Opening {
         if stateIdentity == nil && !created { doubt = doubt ?? "state.mdb was missing" }
         if stateIdentity != nil && logIdentity == nil { doubt = doubt ?? "log.mdb was missing" }
 
-        let life = try nextLife(after: stateIdentity, logIdentity, directory, options)
-        let logFormat = logIdentity?.format ?? life.format
+        let life = try nextLife(after: stateIdentity, logIdentity, directory)
+        let logFormat = max(logIdentity?.format ?? life.format, UInt64(Format.oldestLive))
 
         let files = Files(
             state: StateFile(
@@ -107,14 +101,14 @@ extension Opening {
         )
         if logIdentity == nil {
             // What its segments still hold is read, though log.mdb is gone.
-            let hasSegments = !created && logFormat >= Format.segments
-            try files.writeLog(life, epoch: 0, format: logFormat, hasSegments: hasSegments)
+            try files.writeLog(life, epoch: 0, format: logFormat, hasSegments: !created)
         }
         let generation = try files.log.generation()
         let watermark = try files.writeState(
             life,
             state: stateIdentity,
             log: logIdentity,
+            nowMillis: options.wallMillis(),
             doubt: &doubt
         )
         try files.writeLog(life, epoch: life.epoch, format: logFormat)
@@ -131,14 +125,14 @@ extension Opening {
             isCopied: isCopied,
             isJoining: isJoining,
             logEpoch: logIdentity?.epoch ?? 0,
-            formats: Formats(state: life.format, log: logFormat),
+            format: min(life.format, logFormat),
             generation: generation,
             watermark: watermark
         )
     }
 
-    /// Begins to write the log in segments, if its format allows; nil while it does not, when a
-    /// full disk has no room for them yet, and where it may not move there.
+    /// Begins to write the log in segments; nil when a full disk has no room for them yet, and
+    /// where it may not move there.
     func beginSegments(
         _ found: SegmentsFound,
         after last: UInt64,
@@ -146,9 +140,9 @@ extension Opening {
     ) throws(StorageError) -> SegmentWriter? {
         if generation != nil { return try log.begin(found, after: last) }
         try log.segments.tidy(found)
-        guard formats.log >= Format.segments, mayMove else { return nil }
+        guard mayMove else { return nil }
         do {
-            return try log.becomeSegments(as: formats.log, after: last)
+            return try log.becomeSegments(after: last)
         } catch {
             guard case .full = error else { throw error }
             return nil
@@ -173,8 +167,7 @@ extension Opening {
     private static func nextLife(
         after state: Identity?,
         _ log: Identity?,
-        _ directory: String,
-        _ options: StoreOptions
+        _ directory: String
     ) throws(StorageError) -> Identity {
         let known = state ?? log
         let storeID = try randomBits()
@@ -190,7 +183,7 @@ extension Opening {
             storeID: known?.storeID ?? storeID,
             nodeID: known?.nodeID ?? nodeID,
             epoch: Epoch(counter: counter + 1, random: random).raw,
-            format: known?.format ?? min(options.firstFormat, max(1, options.format - 1))
+            format: max(known?.format ?? 0, UInt64(Format.oldestLive))
         )
     }
 
@@ -273,6 +266,7 @@ private struct Files {
         _ life: Identity,
         state before: Identity?,
         log logBefore: Identity?,
+        nowMillis: UInt64,
         doubt: inout String?
     ) throws(StorageError) -> UInt64 {
         let meta = state.tables.meta
@@ -294,6 +288,9 @@ private struct Files {
         // An older doubt stays the reason until the cluster has taken the node back in.
         doubt = try transaction.text(.restored, in: meta) ?? doubt
         try put(life, transaction, meta)
+        if let before {
+            try transaction.migrate(from: before.format, nowMillis: nowMillis, state.tables)
+        }
         try transaction.beginSums(state.tables)
         try transaction.set(.logEpoch, to: logEpoch, in: meta)
         try transaction.set(.watermark, to: watermark, in: meta)
@@ -341,13 +338,10 @@ extension LogFile {
     ///
     /// Two of them lie there before `log.mdb` says so, which is the switch; until that is committed
     /// they hold nothing, and a start removes them.
-    func becomeSegments(
-        as format: UInt64,
-        after last: UInt64
-    ) throws(StorageError) -> SegmentWriter {
+    func becomeSegments(after last: UInt64) throws(StorageError) -> SegmentWriter {
         let writer = try SegmentWriter(self, after: last)
         try segments.prepare()
-        try write(format: format, generation: writer.generation)
+        try write(generation: writer.generation)
         return writer
     }
 
@@ -361,7 +355,7 @@ extension LogFile {
         return writer
     }
 
-    /// Writes down the format, or where the newest records lie, or both at once.
+    /// Writes down the format, or where the newest records lie.
     func write(format: UInt64? = nil, generation: UInt64? = nil) throws(StorageError) {
         let transaction = try WriteTransaction(environment)
         if let format { try transaction.set(.format, to: format, in: tables.meta) }

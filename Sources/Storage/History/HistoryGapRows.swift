@@ -8,11 +8,6 @@
 
 internal import Suppression
 
-extension Format {
-    /// Since this one, a node lists the gaps of its history.
-    static let historyGaps: UInt64 = 7
-}
-
 /// The row `history_floor`.
 private struct StoredFloor {
     /// The most gaps that a node lists: 6 MB, and about a second to examine them.

@@ -89,7 +89,7 @@ extension StateFile {
             }
             try transaction.put(record, in: row.position[0] == 0 ? tables.history : tables.evidence)
         }
-        var counts: CountBatch = try CountBatch(transaction, tables)
+        var counts: CountBatch = CountBatch(tables)
         for (key, past) in added { try counts.add(repaired: past, of: key, transaction) }
         let raised: [CountRow] = try counts.write(transaction)
         try transaction.commit()

@@ -10,11 +10,6 @@
 
 public import Suppression
 
-extension Format {
-    /// Since this one, writes name their import or key, and a repeated opt-out keeps its start.
-    static let provenance: UInt64 = 4
-}
-
 /// A resubscription or an erasure, without its recipients.
 public struct RecipientAct: Equatable, Sendable {
     /// True for an erasure, false for a resubscription.
@@ -111,8 +106,6 @@ extension Checkpoint {
         _ transaction: borrowing WriteTransaction
     ) throws(StorageError) {
         guard let act = RecipientAct(change) else { return }
-        let format: UInt64? = try transaction.number(.format, in: tables.meta)
-        guard format ?? 0 >= Format.provenance else { return }
         record.begin { $0.append(contentsOf: Act.prefix + change.dot.key) }
         record.seal {
             $0.append(bigEndian: change.time.wallMillis)

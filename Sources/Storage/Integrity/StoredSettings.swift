@@ -106,22 +106,20 @@ extension WriteTransaction {
         if let stored, !register.wins(over: stored) { return false }
         var value: [UInt8] = []
         register.encode(into: &value)
-        if var sum = try settingsSum(tables) {
-            let (old, new): ([UInt8], [UInt8]) = (buffer.bytes, register.name + value)
-            if stored != nil { sum &-= SipHash.checksum.hash(old.span) }
-            sum &+= SipHash.checksum.hash(new.span)
-            try set(.settingsSum, to: sum, in: tables.meta)
-        }
+        var sum: UInt64 = try settingsSum(tables)
+        let (old, new): ([UInt8], [UInt8]) = (buffer.bytes, register.name + value)
+        if stored != nil { sum &-= SipHash.checksum.hash(old.span) }
+        sum &+= SipHash.checksum.hash(new.span)
+        try set(.settingsSum, to: sum, in: tables.meta)
         try put(Record(key: register.name, value: value), in: tables.registers)
         return found != .absent && stored == nil
     }
 
-    /// The sum that the table must have; a directory of format 5 without one gets it now.
-    func settingsSum(_ tables: StateTables) throws(StorageError) -> UInt64? {
+    /// The sum that the table must have; a directory without one gets it now.
+    func settingsSum(_ tables: StateTables) throws(StorageError) -> UInt64 {
         var buffer: Unsealed = Unsealed()
         let found: Found = try read(MetaName.settingsSum.key, in: tables.meta, into: &buffer)
         if let sum = StoredSettings.sum(found, buffer) { return sum }
-        guard try number(.format, in: tables.meta) ?? 0 >= Format.settingsSum else { return nil }
         let sum: UInt64 = try cursor(tables.registers).settings().sum
         try set(.settingsSum, to: sum, in: tables.meta)
         return sum

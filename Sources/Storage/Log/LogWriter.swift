@@ -126,14 +126,10 @@ struct LogWriter {
     private let outlet: Outlet
     /// The highest number that a record accounts for.
     private var lastStored: UInt64
-    /// What the file says that it is written in.
-    private var format: UInt64
     /// Where the log is written once it is in segments; nil while it is a table of `log.mdb`.
     private var segments: SegmentWriter?
     /// The last number in that table, if no more come.
-    private var lastKeyed: UInt64
-    /// It goes there as soon as the format allows.
-    private let mayMove: Bool
+    private let lastKeyed: UInt64
     /// The last number that a full disk refused.
     private var lastRefused: UInt64 = 0
     private var trimmed: UInt64 = 0
@@ -144,20 +140,16 @@ struct LogWriter {
     /// Prepares a writer that goes on after `lastStored`.
     init(
         _ log: LogFile,
-        format: UInt64,
         segments: SegmentWriter?,
         lastKeyed: UInt64,
-        mayMove: Bool,
         queue: LogQueue,
         handover: Handover,
         outlet: Outlet,
         lastStored: UInt64
     ) {
         self.log = log
-        self.format = format
         self.segments = segments
         self.lastKeyed = lastKeyed
-        self.mayMove = mayMove
         self.queue = queue
         self.handover = handover
         self.outlet = outlet
@@ -253,7 +245,7 @@ struct LogWriter {
                 record.set(gap: expected...(entry.sequence - 1))
                 try transaction.put(record, in: log.tables.log, appending: true)
             }
-            record.set(entry.change, at: entry.sequence, format: format)
+            record.set(entry.change, at: entry.sequence)
             try transaction.put(record, in: log.tables.log, appending: true)
             expected = entry.sequence + 1
         }
@@ -269,22 +261,16 @@ struct LogWriter {
         for entry in group {
             precondition(entry.sequence >= expected, "local sequences rise")
             if entry.sequence > expected { records.add(gap: expected...(entry.sequence - 1)) }
-            records.add(entry.sequence) { entry.change.encode(into: &$0, isBrief: true) }
+            records.add(entry.sequence) { entry.change.encode(into: &$0) }
             expected = entry.sequence + 1
         }
         try segments?.append(records, through: last, committed: last)
     }
 
     /// The number first, then records that only a version which knows it can read.
-    private mutating func raise(to next: UInt64) {
+    private func raise(to next: UInt64) {
         do throws(StorageError) {
-            if segments == nil, next >= Format.segments, mayMove {
-                segments = try log.becomeSegments(as: next, after: lastStored)
-                lastKeyed = lastStored
-            } else {
-                try log.write(format: next)
-            }
-            format = next
+            try log.write(format: next)
             outlet.send(.raised(file: .log, next))
         } catch {
             // A full disk: whoever asked asks again.

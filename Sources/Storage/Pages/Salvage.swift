@@ -7,7 +7,6 @@
 //
 // The copy is no node's directory: it has no votes, and counts as restored.
 
-internal import Foundation
 internal import Suppression
 
 extension SuspectDirectory {
@@ -97,17 +96,7 @@ extension SuspectDirectory {
 
     /// Copies the segments and `log.mdb`; returns a line if that file may have lost writes.
     private func copyLog(to target: String) throws(StorageError) -> [String] {
-        var hasSegments: Bool = false
-        do {
-            for name in try FileManager.default.contentsOfDirectory(atPath: path)
-            where name.hasSuffix(".log") && Int(name.dropLast(4)) != nil {
-                try FileManager.default.copyItem(
-                    atPath: path + "/" + name,
-                    toPath: target + "/" + name
-                )
-                hasSegments = true
-            }
-        } catch { throw .unsupported("the log cannot be copied: \(error.localizedDescription)") }
+        let hasSegments: Bool = try copyFiles(to: target, where: SuspectDirectory.isSegment)
         guard let file = try PageFile.open(Opening.logFile, in: path) else { return [] }
         let rows = try RowCopy(path: target + "/" + Opening.logFile, tables: LogTables.names)
         for row in file.identityRows(and: hasSegments ? [.segments] : []) {

@@ -45,7 +45,7 @@ package struct SuspectDirectory: Sendable {
     ///
     /// - Returns: the tables that were rebuilt.
     /// - Throws: `.corrupt` if the node cannot run with this directory.
-    package func examine(format: UInt64) throws(StorageError) -> [String] {
+    package func examine(format: UInt16) throws(StorageError) -> [String] {
         let rebuilt: [String] = try rebuildDisposableTables()
         var options = StoreOptions()
         options.format = format
@@ -75,7 +75,7 @@ package struct SuspectDirectory: Sendable {
             !isThere(part + "/" + Opening.stateFile)
         else { throw .unsupported("\(part) cannot be created: move it away, or free some space") }
         for name in names.sorted() {
-            let isSegment: Bool = name.hasSuffix(".log") && Int(name.dropLast(4)) != nil
+            let isSegment: Bool = SuspectDirectory.isSegment(name)
             guard isSegment || name.contains(".mdb") || ["functions", "suspect"].contains(name)
             else { continue }
             guard unsafe rename(path + "/" + name, part + "/" + name) == 0 else {
@@ -86,6 +86,23 @@ package struct SuspectDirectory: Sendable {
         guard unsafe rename(part, folder) == 0 else { throw systemError("rename", path: part) }
         try flush(directory: path)
         return folder
+    }
+
+    static func isSegment(_ name: String) -> Bool {
+        name.hasSuffix(".log") && Int(name.dropLast(4)) != nil
+    }
+
+    /// Copies the chosen files into `target`; false if there are none.
+    func copyFiles(to target: String, where isChosen: (String) -> Bool) throws(StorageError) -> Bool
+    {
+        do {
+            let files: FileManager = FileManager.default
+            let names: [String] = try files.contentsOfDirectory(atPath: path).filter(isChosen)
+            for name in names {
+                try files.copyItem(atPath: path + "/" + name, toPath: target + "/" + name)
+            }
+            return !names.isEmpty
+        } catch { throw .unsupported("\(path) cannot be copied: \(error.localizedDescription)") }
     }
 
     /// Throws if LMDB could crash on a page of the directory.
@@ -103,11 +120,7 @@ package struct SuspectDirectory: Sendable {
                 continue
             }
             // The tables of a newer release may look damaged to this one.
-            if let row = file.metaRows()[.format]?.unsealed,
-                let format = try metaNumber(.intact, row, .format)
-            {
-                try Format.admit(format, newest: Format.newest)
-            }
+            if let format = try file.format() { try Format.admit(format, newest: Format.newest) }
             all.append(PageWalk.verify(file))
             // LMDB would take a file that was truncated to nothing for a new one.
             if try PageFile.open(Opening.stateFile, in: path) == nil, file.metaRows()[.epoch] != nil
@@ -189,5 +202,13 @@ extension PageFile {
             if let name = MetaName(rawValue: key) { rows[name] = row }
         }
         return rows
+    }
+}
+
+extension PageFile {
+    /// The format that the file names; nil if that row is missing or damaged.
+    func format() throws(StorageError) -> UInt64? {
+        guard let row: Unsealed = metaRows()[.format]?.unsealed else { return nil }
+        return try metaNumber(.intact, row, .format)
     }
 }

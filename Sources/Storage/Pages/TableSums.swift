@@ -8,7 +8,6 @@ internal import Suppression
 /// Where the sum of a table is stored.
 struct TableSum: Sendable {
     static let names: [String: MetaName] = ["feed": .feedSum, "counts": .countsSum]
-    static let firstFormat: UInt64 = 5
 
     let name: MetaName
     let meta: UInt32
@@ -22,7 +21,6 @@ struct TableSum: Sendable {
 extension WriteTransaction {
     /// Computes the sums that are not stored yet.
     func beginSums(_ tables: StateTables) throws(StorageError) {
-        guard try number(.format, in: tables.meta) ?? 0 >= TableSum.firstFormat else { return }
         for table in [tables.feed, tables.counts] {
             guard let name = table.sum?.name, (try? number(name, in: tables.meta)) == nil else {
                 continue

@@ -109,7 +109,7 @@ enum FuzzSite {
         let path: String = (hasMemory ? "/dev/shm" : "/tmp") + "/quell-fuzz-\(UUID().uuidString)"
         defer { try? FileManager.default.removeItem(atPath: path) }
         var options: StoreOptions = StoreOptions()
-        (options.firstFormat, options.lingerMillis, options.filterLines) = (Format.newest, 0, 1_024)
+        (options.lingerMillis, options.filterLines) = (0, 1_024)
         (options.segmentBytes, options.logMapBytes) = (1 << 21, 1 << 24)
         options.stateMapBytes = 1 << 28
         let last: UInt64 = UInt64(changes.count)
