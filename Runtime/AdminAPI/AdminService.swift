@@ -281,7 +281,7 @@ package final class AdminService: HTTPService {
         case .trail: return try trail(call, exchange, into: &answer)
         case .leave: leave(into: &answer)
         case .leaveMember: return try leaveMember(call, exchange, into: &answer)
-        case .cacheNodes: try cacheNodes(into: &answer)
+        case .cacheNodes: cacheNodes(into: &answer)
         case .evict: try evict(call, by: admin, into: &answer)
         case .changeVoters: return try changeVoters(try call.json(), by: admin, exchange)
         case .releases: answer.json { write(releases, into: &$0) }

@@ -156,14 +156,6 @@ public enum CallerProof: Equatable, Sendable {
         }
     }
 
-    /// Whether release 0.2.0 knows it.
-    var isInFormat3: Bool {
-        switch self {
-        case .basic, .header, .mailgun, .sendgrid, .sns, .hmac: true
-        case .svix, .postal, .mandrill, .function: false
-        }
-    }
-
     /// The header that brings an API key; nil for another way.
     var keyHeader: String? { if case .header(let name) = self { name } else { nil } }
 

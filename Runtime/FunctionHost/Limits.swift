@@ -12,10 +12,6 @@ enum Limits {
     /// Pages of 64 KiB that a module may ever have. Ours have one or two, and a webhook that takes
     /// 4 MiB has 256; a pool slot keeps two resident, and a module of `reset` all it has.
     static let memoryPagesCount = 256
-    /// The most memory pages that release 0.2.0 accepts in a manifest.
-    static let format3MemoryPagesCount: Int = 128
-    /// The largest `request_bytes` that release 0.2.0 accepts in a manifest.
-    static let format3RequestBytes: Int = 1_081_344
     /// Bytes of a slot that stay in memory between calls: two pages, so that a fresh instance of a
     /// one-page module costs no page faults (10.4 us otherwise, DESIGN 9).
     static let residentBytes = 131_072

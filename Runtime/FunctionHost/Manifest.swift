@@ -276,27 +276,3 @@ public struct Manifest: Equatable, Sendable {
         return "use up to \(Limits.versionBytes) ASCII characters without spaces, such as 1.0-beta"
     }
 }
-
-extension Manifest {
-    /// Whether it permits a larger page than nodes of release 0.3.0 do.
-    public var hasLargePages: Bool {
-        spec.kind == .link && spec.responseBytes > FunctionKit.Limits.responseBytes
-    }
-
-    /// Whether it has lookup tables or may query them, which nodes of release 0.4.0 refuse.
-    public var usesTables: Bool { !tables.isEmpty || spec.capabilities.contains(.lookup) }
-
-    /// Whether it has a tenant, or is a rule that nodes of release 0.3.0 refuse.
-    public var needsRulesFeature: Bool {
-        FunctionName(spec.name).tenant != nil
-            || kind == .check && (spec.name != FunctionSpec.check.name || !grants.terms.isEmpty)
-    }
-
-    /// Whether it has a limit, a caller or a feature that nodes of release 0.2.0 refuse.
-    public var needsFormat4: Bool {
-        javaScriptLevel > 0 || spec.memoryPages > Limits.format3MemoryPagesCount
-            || spec.requestBytes > Limits.format3RequestBytes
-            || !grants.callers.allSatisfy(\.isInFormat3)
-            || grants.seesFlags != 0 || grants.hasForms || kind == .forward
-    }
-}

@@ -18,7 +18,6 @@ extension AdminService {
         _ exchange: Exchange,
         after plan: @escaping (inout JSONWriter) -> Void
     ) throws -> Disposition {
-        try catalog.require(.fleetReports)
         let name: String = try body.required("name")
         // The plan may be about another function, which `manifest` names.
         try authorize(asker, name)

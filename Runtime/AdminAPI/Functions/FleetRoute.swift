@@ -42,8 +42,7 @@ extension AdminService {
         return FleetView(connected: connected, lost: lost, unreported: missing)
     }
 
-    func cacheNodes(into answer: inout HTTPAnswer) throws {
-        try catalog.require(.fleetReports)
+    func cacheNodes(into answer: inout HTTPAnswer) {
         let (view, now): (FleetView, Instant) = (fleetView, now())
         let rows: [Fleet.Entry] = (view.lost + view.connected).filter(\.report.isCache)
             .sorted { ($0.report.region, $0.report.name) < ($1.report.region, $1.report.name) }
@@ -137,14 +136,10 @@ extension AdminService {
     ) {
         let lagging: [NodeReport] = view.connected.map(\.report)
             .filter { !$0.follows(activation, generation: generation) }
-        if catalog.has(.fleetReports) {
-            json.sortedNames("lagging", lagging.map(\.name))
-            json.sortedNames("unreported", view.unreported.map(\.name))
-        }
+        json.sortedNames("lagging", lagging.map(\.name))
+        json.sortedNames("unreported", view.unreported.map(\.name))
         guard let trial = activation.trial else { return }
-        if trial.kind == .shadow, catalog.has(.fleetReports) {
-            comparison(of: activation, generation, view, into: &json)
-        }
+        if trial.kind == .shadow { comparison(of: activation, generation, view, into: &json) }
         let results: TrialResults = deploys.machine.results(of: activation.name)
         json.key("results")
         json.beginObject()

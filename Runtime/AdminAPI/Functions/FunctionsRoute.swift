@@ -57,7 +57,7 @@ extension AdminService {
             json.beginObject()
             json.field("node", ownName)
             json.field("engine", runtime.engine)
-            json.field("fleet_reports", catalog.has(.fleetReports))
+            json.field("fleet_reports", true)
             json.key("functions")
             json.beginArray()
             for state in runtime.states where isVisible(state.name) {
@@ -134,18 +134,6 @@ extension AdminService {
             json.key("figures")
             json.beginArray()
             figures(view, for: asker, into: &json)
-            for (node, all) in monitor.functionFigures.sorted(by: { $0.key < $1.key }) {
-                let name: String = cluster.name(of: node)
-                for figures in all where isAuthorized(asker, figures.name) {
-                    json.beginObject()
-                    json.field("node", name)
-                    json.field("name", figures.name)
-                    json.field("digest", figures.digest)
-                    json.field("calls", figures.calls)
-                    json.field("failed", figures.failed)
-                    json.endObject()
-                }
-            }
             json.endArray()
             json.key("banned")
             json.beginArray()

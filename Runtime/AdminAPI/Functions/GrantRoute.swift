@@ -26,7 +26,6 @@ extension AdminService {
     func addGrant(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
         let body: JSONValue = try call.json()
         try body.refuseOthers(than: ["name", "digest", "tenant", "key", "secret"])
-        try catalog.require(.functionGrants)
         let name: String = try body.required("name")
         let version: (digest: ArtifactDigest, callers: [CallerProof]) =
             try grantable(name, expecting: try body.optional("digest"))

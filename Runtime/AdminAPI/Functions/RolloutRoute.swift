@@ -29,6 +29,13 @@ import Suppression
 import Token
 import Wire
 
+extension Manifest {
+    /// What the version uses that nodes of the previous release cannot run.
+    ///
+    /// Nodes refuse to publish it, and so to activate it, until the cluster has these features.
+    fileprivate var requiredFeatures: [Feature] { [] }
+}
+
 extension AdminService {
     /// Refuses an artifact that may not be published; returns its digest.
     func admit(_ artifact: Artifact, by asker: FunctionAsker) throws -> ArtifactDigest {
@@ -39,19 +46,7 @@ extension AdminService {
         }
         let name = artifact.manifest.spec.name
         try authorize(asker, name, new: artifact.manifest)
-        if artifact.manifest.usesTables { try catalog.require(.lookupTables) }
-        if artifact.manifest.needsRulesFeature { try catalog.require(.rules) }
-        if artifact.manifest.javaScriptLevel > 0 { try catalog.require(.javaScript) }
-        if artifact.manifest.hasLargePages { try catalog.require(.largePages) }
-        if artifact.manifest.needsFormat4 { try catalog.require(.functionOptions) }
-        if artifact.manifest.grants.onlyClass != nil || artifact.manifest.grants.usesPrevious {
-            try catalog.require(.failureOptions)
-        }
-        if artifact.manifest.grants.callerTenant != nil
-            || !artifact.manifest.spec.capabilities.isSubset(of: [.log])
-        {
-            try catalog.require(.functionCallers)
-        }
+        for feature in artifact.manifest.requiredFeatures { try catalog.require(feature) }
         guard let digest = ArtifactDigest(artifact.digest) else {
             throw Refused(.badRequest, "The artifact has no digest.")
         }
@@ -263,7 +258,7 @@ extension AdminService {
         whole.isNamedRule =
             (activation.digest ?? activation.trial?.digest).flatMap { isNamedRule(whole.name, $0) }
             ?? before?.activation.isNamedRule ?? false
-        if whole.isRule, catalog.has(.ruleClasses), let digest = whole.digest {
+        if whole.isRule, let digest = whole.digest {
             whole.ruleClasses = RuleClasses(only: deploys.grants(of: digest)?.onlyClass)
         }
         do {

@@ -79,7 +79,6 @@ extension AdminService {
             try body.optional("region"), try body.flag("watched")
         )
         guard region != nil || isWatched else { return }
-        try catalog.require(.fleetReports)
         guard trial.kind == .canary else {
             throw Refused(.conflict, "Only a canary can have `region` or `watched`.")
         }

@@ -29,7 +29,6 @@ async function functions(own) {
     fleet.isCache && "This cache node knows only its own calls. For the whole fleet and for " +
       "actions, open the console of a voter.",
     fleet.missing.size > 0 && `No figures from ${[...fleet.missing.keys()].join(", ")}.`,
-    !listing.fleet_reports && "The figures are incomplete until `quell upgrade finalize`.",
   ].filter(Boolean);
   return [
     make("p", {}, "Rates cover up to the last minute. Errors are failed calls and 5xx responses. ",
@@ -59,7 +58,7 @@ function fleetOf(listing, members, caches) {
     ...lost.map((one) => one.name)];
   return {
     isCache: isFromCacheNode(members),
-    isComplete: names.length === 0 && listing.fleet_reports && !isFromCacheNode(members),
+    isComplete: names.length === 0 && !isFromCacheNode(members),
     regions,
     missing: new Map(names.map((name) => [name, regions.get(name) ?? unknownRegion])),
   };

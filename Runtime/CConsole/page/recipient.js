@@ -26,7 +26,7 @@ async function resumable(tenant, address, streams, marks) {
   const stopped = streams.filter(({ name }) =>
     wide.some((mark) => [name, "*"].includes(mark.stream)));
   const states = await Promise.all(stopped.map(({ name }) =>
-    // A node that is out of date, or a cluster that is not finalized, offers no exceptions.
+    // A node that is out of date offers no exceptions.
     get("v1/preferences", { tenant, address, stream: name }).catch(() => ({ topics: [] }))));
   return states.flatMap(({ stream, version, topics }) => topics
     .filter((topic) => !topic.allowed && topic.stopped_by.every((word) => own.includes(word)))
