@@ -261,7 +261,7 @@ extension AdminService {
     ///
     /// The action does not wait for this write: an eviction must work without a majority.
     func audit(_ words: String, by admin: AdminKey) throws {
-        guard catalog.has(.provenance), !cluster.isCloned else { return }
+        guard !cluster.isCloned else { return }
         let action = Setting.action(id: .random(in: .min ... .max), words: words)
         let registers: [Register] = try signed([(action, final: false)], by: admin.signer)
         store.write(registers, answering: nil)

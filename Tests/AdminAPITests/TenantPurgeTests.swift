@@ -73,7 +73,7 @@ import Wire
         node.finishedPurgesHash = hash
         node.service.finishedPurges = [NodeID(raw: 2): hash]
         #expect(unfinished == ["n2"])
-        node.connectReplica(format: Feature.tenantPurge.firstFormat)
+        node.connectReplica(format: node.config.release.format)
         #expect(unfinished == [])
         node.service.finishedPurges = [NodeID(raw: 2): hash &+ 1]
         #expect(unfinished == ["n2"])

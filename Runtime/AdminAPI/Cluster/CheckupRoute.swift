@@ -56,9 +56,7 @@ extension AdminService {
             json.endArray()
             json.key("assumed_forwarders")
             json.beginArray()
-            // Before the upgrade is finalized, an operator cannot store the choice.
-            for tenant in tenants where catalog.has(.forwarders) {
-                guard catalog.assumesForwarder(of: tenant.id) else { continue }
+            for tenant in tenants where catalog.assumesForwarder(of: tenant.id) {
                 let name: [UInt8] = tenant.name
                 json.string(name.span)
             }
@@ -107,7 +105,7 @@ extension AdminService {
         case .marketing: return stream.name.elementsEqual("transactional".utf8)
         case .transactional:
             // Another transactional stream beside an essential one is meant to be left.
-            return catalog.has(.essentialStreams) && tenant.settings.essentialStreams.isEmpty
+            return tenant.settings.essentialStreams.isEmpty
         case .essential: return false
         }
     }

@@ -57,13 +57,6 @@ extension AdminService {
             return .answered
         }
         try refuseVoter(target, name)
-        guard catalog.has(.departures) else {
-            throw Refused(
-                .unavailable,
-                "Until `quell upgrade finalize`, send this command to \(name) itself: add its "
-                    + "admin address to QUELL_ADMIN_URL."
-            )
-        }
         guard row.state != .unreachable else { throw Refused.silent(name) }
         cluster.askToLeave(target, name: name, exchange)
         return .later

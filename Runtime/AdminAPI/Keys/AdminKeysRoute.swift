@@ -131,7 +131,6 @@ extension AdminService {
 
     /// The role that a request names for a new key.
     func role(in body: JSONValue) throws -> AdminRole {
-        try catalog.require(.adminRoles)
         guard try body.required("role") == "platform" else {
             throw Refused(.badRequest, "`role` must be platform.")
         }
@@ -238,7 +237,6 @@ extension AdminService {
         _ word: RosterSignature,
         _ change: (Roster) -> Roster
     ) throws(Refused) -> Register {
-        try catalog.require(.keyRotation)
         guard let next = signatories.nextRoster.map(change), let root = signatories.roots.last
         else { throw .noRecoveryKey }
         guard next.admins.count <= Cluster.Limits.rosterKeysCount else {

@@ -40,7 +40,6 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let id = try keyID(try call.json().required("id"))
-        try catalog.require(.keyRotation)
         // The refusal of an unknown key waits, because the node may have yet to read its file.
         let keys: ClusterKeys = catalog.clusterKeys
         if keys.retired.contains(id) || keys.held.contains(where: { $0.id == id }) {
@@ -61,7 +60,6 @@ extension AdminService {
         guard let isLeaked = Bool(word) else {
             throw Refused(.badRequest, "`leaked` must be true or false.")
         }
-        try catalog.require(.keyRotation)
         let keys = catalog.clusterKeys
         guard keys.named.contains(id) || keys.held.contains(where: { $0.id == id }) else {
             throw Refused(

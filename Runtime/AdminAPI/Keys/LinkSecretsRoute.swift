@@ -29,7 +29,6 @@ extension AdminService {
     }
 
     func addLinkSecret(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
-        try catalog.require(.keyRotation)
         guard catalog.linkSecrets.count < Limits.linkSecretsCount else {
             let most: Int = Limits.linkSecretsCount
             throw Refused(.conflict, "This cluster has reached the limit of \(most) link secrets.")

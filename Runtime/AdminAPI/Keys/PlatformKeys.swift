@@ -51,7 +51,6 @@ extension AdminService {
                     + "other key needs the name of a tenant."
             )
         }
-        try catalog.require(.platformKeys)
     }
 
     /// The creator that a new sign-up key takes over from the key that it replaces.

@@ -25,7 +25,6 @@ extension AdminService {
     }
 
     func addReceiptKey(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
-        try catalog.require(.receiptKeys)
         guard catalog.receiptKeys.count < Limits.receiptKeysCount else {
             throw Refused(.conflict, "This cluster has reached the limit of 256 receipt keys.")
         }

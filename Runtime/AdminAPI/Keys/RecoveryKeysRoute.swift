@@ -48,7 +48,7 @@ extension AdminService {
         return try whenFresh(exchange, by: admin) { service in
             let register = try service.naming(key, signature, by: admin)
             let isNamed = service.signatories.recoveryKeys.last == key
-            guard !isNamed, service.catalog.has(.recoveryClaims) else {
+            guard !isNamed else {
                 _ = try service.write([register], exchange, reply)
                 return
             }

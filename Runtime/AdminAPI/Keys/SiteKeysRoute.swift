@@ -27,7 +27,6 @@ extension AdminService {
     }
 
     func addSiteKey(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
-        try catalog.require(.siteKeys)
         let body: JSONValue = try call.json()
         // A misspelled `tenants` must not create a key for all tenants.
         guard body.members?.allSatisfy({ ["name", "tenants"].contains($0.name) }) == true else {

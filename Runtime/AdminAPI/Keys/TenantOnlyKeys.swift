@@ -31,7 +31,6 @@ extension AdminService {
         guard !scopes.isDisjoint(with: [.view, .support]) else {
             throw Refused(.badRequest, "A tenant-only key needs the scope view or support.")
         }
-        try catalog.require(.tenantOnlyKeys)
         return true
     }
 

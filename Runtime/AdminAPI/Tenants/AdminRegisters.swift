@@ -162,7 +162,6 @@ extension AdminService {
             var wanted: SettingRequest = SettingRequest(body)
             wanted.scope = Scope(stream: id, topic: .any)
             wanted.streamClass = streamClass
-            wanted.format = catalog.format
             let values: [TenantValue] =
                 try TenantValue.Kind.streamFlag(.essential).setting.outcome(of: wanted).values
             more = values.map { (.tenantValue(tenant.id, $0), final: false) }
@@ -281,12 +280,6 @@ extension AdminService {
         let name = try body.required("name")
         try named { () throws(AddressError) in try Names.validate(name) }
         let scopes: KeyScopes = try body.keyScopes()
-        if scopes.contains(.addresses) { try catalog.require(.storedAddresses) }
-        if scopes.contains(.support) { try catalog.require(.supportScope) }
-        if scopes.contains(.history) { try catalog.require(.providerRepair) }
-        if !scopes.isDisjoint(with: [.webhook, .resubscribe]) {
-            try catalog.require(.narrowScopes)
-        }
         try checkPlatformScopes(scopes, of: owner)
         let key = ApiKey.random()
         let right = try deployRight(of: key, tenantName, scopes, body)
@@ -303,7 +296,6 @@ extension AdminService {
         // The limits come first, so that no node has the key without them.
         var settings: [(Setting, final: Bool)] = [(setting, final: false)]
         if limits != KeyLimits() {
-            try catalog.require(.keyLimits)
             settings.insert((.keyLimits(owner, name: name, limits), final: false), at: 0)
         }
         let inherited: [UInt8]? = try creator(replacedBy: body, scopes)
@@ -374,8 +366,6 @@ extension AdminService {
             )
         }
         let prefix: String = tenantName + "/"
-        let isNew: Bool = isForAll || functions.contains { $0.hasPrefix(prefix) }
-        if isNew { try catalog.require(.rules) }
         let areNames = functions.allSatisfy { whole in
             let name: Substring = whole.dropFirst(whole.hasPrefix(prefix) ? prefix.count : 0)
             return whole.utf8.count <= Cluster.Limits.nameBytes
@@ -391,10 +381,8 @@ extension AdminService {
                     + "function of another tenant."
             )
         }
-        if catalog.has(.rules) {
-            right.tenant = tenantName
-            right.isForAllTenants = isForAll
-        }
+        right.tenant = tenantName
+        right.isForAllTenants = isForAll
         return right
     }
 }

@@ -72,8 +72,8 @@ extension AdminService {
         case .refuse:
             throw Refused(
                 .conflict,
-                "This name was deleted permanently, by an erasure or before the upgrade to format "
-                    + "\(Feature.restoring.firstFormat) was finalized. Choose another name."
+                "This name was deleted permanently, by an erasure or in a data format before 5. "
+                    + "Choose another name."
             )
         case .waitForLease: throw Refused.noMajority
         case .write(let writes):

@@ -15,7 +15,6 @@ extension AdminService {
     {
         let body: JSONValue = try call.json()
         try body.refuseOthers(than: ["tenant", "name", "expires", "rate_limit"])
-        try catalog.require(.keyLimits)
         let tenantName: String = try body.required("tenant")
         let owner: TenantID = try keyOwner(named: tenantName)
         let name: String = try body.required("name")

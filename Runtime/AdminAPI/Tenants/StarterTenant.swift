@@ -48,7 +48,6 @@ extension AdminService {
         _ request: ItemRequest,
         fields: (inout JSONWriter) -> Void
     ) throws -> Disposition {
-        try catalog.require(.essentialStreams)
         let (parts, reply, keyHash) = try starter(for: id, fields: fields)
         var settings: [(Setting, final: Bool)] = [(own, final: false)]
         settings += linkKeys

@@ -22,7 +22,6 @@ extension AdminService {
         case "true": break
         default: throw Refused(.badRequest, "`erase` must be `true` or `false`.")
         }
-        try catalog.require(.tenantErasure)
         return true
     }
 

@@ -29,7 +29,6 @@ extension AdminService {
         let name: String = try body.required("tenant")
         let id: TenantID = try named { () throws(AddressError) in try Names.tenantID(name) }
         let (isEarly, isDry): (Bool, Bool) = (try body.flag("now"), try body.flag("dry_run"))
-        try catalog.require(.tenantPurge)
         return try whenFresh(exchange, by: admin) { service in
             // A repeat writes the order again, because no majority may have stored the first one.
             let isRepeat: Bool = service.catalog.isPurged(id)

@@ -33,7 +33,6 @@ extension AdminService {
         let tenant: KnownTenant = try tenant(named: body.required("tenant"))
         var request = SettingRequest(body)
         request.current = tenant.settings
-        request.format = catalog.format
         request.nowMillis = now().wallMillis
         if setting.reach != .tenant {
             let topic: String? = try body.optional("topic")
