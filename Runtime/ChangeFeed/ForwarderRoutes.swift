@@ -76,7 +76,7 @@ package struct ForwarderRoutes {
         status.conflictsCount = try number("conflicts", in: body)
         status.waitingCount = try number("waiting", in: body)
         status.undeliveredCount = try number("undelivered", in: body)
-        return worker.catalog.has(.undeliveredReports) ? status : status.withUndeliveredAsLag
+        return status
     }
 
     package func remove(_ call: Call, _ exchange: Exchange) throws {
@@ -130,7 +130,6 @@ package struct ForwarderRoutes {
         _ call: Call,
         _ exchange: Exchange
     ) throws {
-        try worker.catalog.require(.forwarders)
         let steps: [[Draft]] = values.map { name, value in
             let known: UInt64 = worker.catalog.registers[name]?.generation ?? 0
             // With the time, the later write also wins on a node that has missed the earlier one.

@@ -35,10 +35,9 @@ extension Catalog {
         UndoneImports(of: tenant) { [registers] in registers[$0] }
     }
 
-    /// Evidence as it is stored: with the key that recorded it, if the format allows that.
+    /// Evidence as it is stored: with the key that recorded it.
     package func attributed(_ evidence: [UInt8], to key: KnownKey, isBulk: Bool) -> [UInt8] {
-        guard has(.provenance) else { return evidence }
-        return ConsentAuthor(actor: key.principal, isBulk: isBulk).prepended(to: evidence)
+        ConsentAuthor(actor: key.principal, isBulk: isBulk).prepended(to: evidence)
     }
 
     /// Names an admin key, or an API key of one tenant or of any, by `KnownKey.principal`.

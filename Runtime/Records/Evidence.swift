@@ -79,8 +79,7 @@ extension WorkerContext {
         covering writes: [Dot],
         _ tenant: KnownTenant
     ) throws -> [UInt8] {
-        // The undo of an import names the writes in its evidence since the same format.
-        if record.reason.isException, catalog.has(.importWrites) {
+        if record.reason.isException {
             let ids: JSONValue = .array(writes.map { JSONValue.string($0.historyID) })
             let text: [UInt8] = evidence + Array("\n\(ids.text)".utf8)
             if text.count <= Suppression.Limits.evidenceBytes,

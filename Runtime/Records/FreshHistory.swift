@@ -73,7 +73,6 @@ extension RecordRoutes {
             try HistoryRoute(worker: worker).history(call, by: asker, into: &answer)
             return .answered
         case "true":
-            try worker.catalog.require(.providerRepair)
             let subject: RecordSubject = try worker.subject(in: call, asker.tenant)
             guard jobs.hasRoom(for: asker.tenant.id, into: &answer) else { return .answered }
             jobs[exchange] = FreshHistoryJob(exchange, subject, by: asker)

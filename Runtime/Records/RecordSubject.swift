@@ -94,7 +94,6 @@ extension WorkerContext {
     /// Refuses rules that checks might not read.
     package func needDomainRules(_ tenant: KnownTenant) throws(Refused) {
         guard tenant.domainRules != .on else { return }
-        try catalog.require(.domainRules)
         let name = String(decoding: tenant.name, as: UTF8.self)
         throw Refused(
             .conflict,

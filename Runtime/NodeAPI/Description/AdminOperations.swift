@@ -51,8 +51,7 @@ extension AdminRoute: DescribedRoutes {
         case .cacheNodes:
             Operation(
                 "List the cache nodes of all members, including those that were recently lost.",
-                answer: .object(["caches": .list(.cacheNode), "unreported": .list(.text)]),
-                .conflict
+                answer: .object(["caches": .list(.cacheNode), "unreported": .list(.text)])
             )
         case .leave: Operation("Leave the cluster and exit.", answer: .farewell, .conflict)
         case .leaveMember:

@@ -30,7 +30,6 @@ extension Operation {
             optional: ["note": .text]
         ),
         .notFound,
-        .conflict,
         .unprocessable
     )
 
@@ -50,8 +49,7 @@ extension Operation {
                     "complaint_percent": Shape.number.orNull,
                 ])
             ),
-        ]),
-        .conflict
+        ])
     )
 
     static let observe: Operation = Operation(
@@ -63,8 +61,7 @@ extension Operation {
                 "outcome": Shape.words(["skip", "error"]).orNull,
             ]
         ),
-        answer: .object(["outcomes": .list(.text)]),
-        .conflict
+        answer: .object(["outcomes": .list(.text)])
     )
 
     static let observations: Operation = Operation(
@@ -86,7 +83,6 @@ extension Operation {
                 )
             ),
         ]),
-        .conflict,
         .unprocessable
     )
 
@@ -114,7 +110,6 @@ extension Operation {
             optional: ["note": .text]
         ),
         .notFound,
-        .conflict,
         .unprocessable
     )
 }

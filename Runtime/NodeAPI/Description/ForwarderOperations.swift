@@ -18,8 +18,7 @@ extension Operation {
             isClosed: true
         ),
         answer: .forwarders,
-        .notFound,
-        .conflict
+        .notFound
     )
 
     static let importEchoes: Operation = Operation(
@@ -46,8 +45,7 @@ extension Operation {
             Parameter("id", .text, "Only the forwarder with this ID."),
         ],
         answer: .forwarders,
-        .notFound,
-        .conflict
+        .notFound
     )
 }
 

@@ -143,7 +143,6 @@ extension PublicRoute: DescribedRoutes {
                 ),
                 answer: .object(["links": .list(.link)]),
                 .notFound,
-                .conflict,
                 .unprocessable
             ).readOnly
         case .imports: .importList
@@ -268,7 +267,6 @@ extension Operation {
         ],
         answer: .checked,
         .notFound,
-        .conflict,
         .unprocessable
     )
 
@@ -285,7 +283,6 @@ extension Operation {
         ),
         answer: .checked,
         .notFound,
-        .conflict,
         .unprocessable
     ).with { $0.answer.append(("application/octet-stream", .text)) }
 
@@ -308,7 +305,6 @@ extension Operation {
             optional: ["statement": .text]
         ),
         .notFound,
-        .conflict,
         .unprocessable
     )
 

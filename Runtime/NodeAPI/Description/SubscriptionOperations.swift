@@ -11,8 +11,7 @@ extension Operation {
             Parameter("stream", .name, "The stream.", isRequired: true),
         ],
         answer: .preferences,
-        .notFound,
-        .conflict
+        .notFound
     )
 
     static let setPreferences = Operation(
@@ -39,8 +38,7 @@ extension Operation {
             isClosed: true
         ),
         answer: .object(["url": .text, "expires": .time]),
-        .notFound,
-        .conflict
+        .notFound
     )
 
     static let managePage = Operation(

@@ -122,7 +122,6 @@ extension WorkerContext {
         guard view.mayAllow(now()) else {
             throw Refused(.unavailable, "This node may be out of date; try a node that is ready.")
         }
-        try catalog.require(.counts)
     }
 }
 

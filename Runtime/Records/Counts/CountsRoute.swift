@@ -56,7 +56,6 @@ package final class CountsJob: Job {
         isObserved: Bool = false
     ) throws {
         try worker.needCurrentCounts()
-        if isObserved { try worker.catalog.require(.observations) }
         self.isObserved = isObserved
         isRelayed = call.door == .admin
         let names: [String] = ["from", "to", "by"] + (isRelayed ? ["tenant"] : [])

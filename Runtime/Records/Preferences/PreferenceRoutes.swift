@@ -125,7 +125,7 @@ package struct PreferenceRoutes {
         )
         let address: [UInt8] = Array(try body.required("address").utf8)
         claims.address = worker.spelling(address.span, of: person, asker.tenant)
-        if seen.count > Limits.manageLinkSuppressionsCount, worker.catalog.has(.largeManageLinks) {
+        if seen.count > Limits.manageLinkSuppressionsCount {
             // The page lists a bounded number of topics, which bounds the link as well.
             let whole = Scope(stream: stream.id, topic: .any)
             let page = LinkPage(person, whole, asker.tenant, call, listsTopics: true)
@@ -148,7 +148,6 @@ package struct PreferenceRoutes {
         _ tenant: KnownTenant,
         mayBeDeleted: Bool = false
     ) throws -> KnownStream {
-        try worker.catalog.require(.preferences)
         try worker.needMarks()
         guard let found = tenant.streams.find(name.span), mayBeDeleted || !found.isDeleted else {
             throw UnknownPlace.stream.refused

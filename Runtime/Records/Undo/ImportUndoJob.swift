@@ -80,7 +80,7 @@ package final class ImportUndoJob: FencedUndoJob {
             try walk(on: worker)
         } else if !consents.isEmpty || !kept.isEmpty {
             part = try nextPart(on: worker)
-        } else if !isRecorded, !lastLists.isEmpty, worker.catalog.has(.importWrites) {
+        } else if !isRecorded, !lastLists.isEmpty {
             isRecorded = true
             let dots: [Dot] = lastLists.map { Dot(origin: $0.key, sequence: $0.value) }
             part = [UndoneImports.draft(id, of: tenant, lastWrites: dots, atMillis: fence.millis)]
@@ -113,7 +113,7 @@ package final class ImportUndoJob: FencedUndoJob {
             let outcome = repeated.outcome(
                 for: imports,
                 restingOn: dot,
-                isOwnList: list.origin?.id == id && worker.catalog.has(.importWrites),
+                isOwnList: list.origin?.id == id,
                 in: mark
             )
             if outcome.isKept { keptCount += 1 }
@@ -247,7 +247,6 @@ package final class ImportUndoJob: FencedUndoJob {
         if let group = restated.keys.min(by: { $0.turn < $1.turn }),
             let people = restated.removeValue(forKey: group)
         {
-            let keepsWriteTime: Bool = worker.catalog.has(.importWrites)
             let list: Draft = .suppressions(
                 of: people.map(\.recipient),
                 tenant: tenant,
@@ -258,9 +257,9 @@ package final class ImportUndoJob: FencedUndoJob {
                     id: group.id,
                     actor: note.actor,
                     isRestated: true,
-                    keepsWriteTime: keepsWriteTime
+                    keepsWriteTime: true
                 ),
-                shownSources: keepsWriteTime ? people.map(\.shown) : []
+                shownSources: people.map(\.shown)
             )
             return [list]
         }

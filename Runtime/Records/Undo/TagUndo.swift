@@ -25,7 +25,6 @@ struct TagUndo: WriteSelection {
         on worker: WorkerContext
     ) throws {
         let tag = try TagHash(validating: Array(name.utf8))
-        try worker.catalog.require(.counts)
         let names: [String] = try worker.view.read { try $0.names(of: tag, tenant.id) }
         if let other = names.first(where: { !$0.utf8.elementsEqual(name.utf8) }) {
             throw Refused(

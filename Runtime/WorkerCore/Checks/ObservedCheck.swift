@@ -83,7 +83,6 @@ extension CheckService {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
-        try worker.catalog.require(.observations)
         let body: JSONValue = try call.json()
         var question: CheckQuestion = try CheckQuestion(call.fields)
         try question.take(body, except: ["rule", "outcome"])

@@ -62,8 +62,6 @@ extension WorkerContext {
     /// Rules get only half of the day's tags, so they cannot make the node refuse a campaign.
     /// Names of unclassified senders and of errors get a quarter, so they cannot displace a rule.
     func count(_ outcomes: [ObservedOutcome], rule: String, of tenant: TenantID, in scope: Scope) {
-        // A node of the previous release would report these rows as allows.
-        guard catalog.has(.observations) else { return }
         var name: [UInt8] = []
         for scalar in rule.unicodeScalars where scalar.properties.generalCategory != .control {
             guard name.count + scalar.utf8.count <= Suppression.Limits.tagBytes else { break }

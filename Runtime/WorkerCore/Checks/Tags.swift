@@ -40,7 +40,6 @@ extension WorkerContext {
     ) throws(Refused) -> TagHash {
         guard !name.isEmpty else { return .untagged }
         let tag = try TagHash(validating: name)
-        try catalog.require(.counts)
         let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
         guard counts.admit(name, of: tenant.id, day: day) else {
             if let beyondLimit { return beyondLimit }
@@ -58,9 +57,7 @@ extension WorkerContext {
     /// A provider may return a tag for each message. So reports get only half of the day's tags,
     /// and cannot make the node refuse checks and links.
     package func accept(reportedTag name: [UInt8], of tenant: KnownTenant) -> TagHash {
-        guard !name.isEmpty, catalog.has(.counts), let tag = try? TagHash(validating: name) else {
-            return .untagged
-        }
+        guard !name.isEmpty, let tag = try? TagHash(validating: name) else { return .untagged }
         let day: UInt16 = CountKey.day(ofMillis: now().wallMillis)
         let most: Int = NodeShared.Limits.tagsPerDayCount / 2
         return counts.admit(name, of: tenant.id, day: day, among: most) ? tag : .other
@@ -76,9 +73,9 @@ extension WorkerContext {
         return try accept(tag: name, of: tenant, beyondLimit: beyondLimit)
     }
 
-    /// The label for the address that `recipient` has read last; empty until finalization.
+    /// The label for the address that `recipient` has read last.
     package func labelOfLastAddress(_ tag: TagHash = .untagged) -> CountLabel {
-        catalog.has(.counts) ? CountLabel(tag: tag, provider: scratch.provider) : CountLabel()
+        CountLabel(tag: tag, provider: scratch.provider)
     }
 
     /// Counts the allows of a response, by provider.

@@ -18,7 +18,6 @@ struct LinkMaker {
     private let tenant: KnownTenant
     private let scope: Scope
     private let tag: TagHash
-    private let hasLabels: Bool
     private let storesAddresses: Bool
 
     init(_ worker: WorkerContext, _ tenant: KnownTenant, _ scope: Scope, tag: TagHash)
@@ -28,7 +27,6 @@ struct LinkMaker {
         self.tenant = tenant
         self.scope = scope
         self.tag = tag
-        hasLabels = worker.catalog.has(.counts)
         storesAddresses = tenant.storesAddresses
         let star: [UInt8] = [UInt8(ascii: "*")]
         let words = tenant.words(of: scope) ?? (stream: star, topic: star)
@@ -63,7 +61,7 @@ struct LinkMaker {
         at provider: MailProvider,
         ref: [UInt8]
     ) {
-        let label: CountLabel = hasLabels ? CountLabel(tag: tag, provider: provider) : CountLabel()
+        let label: CountLabel = CountLabel(tag: tag, provider: provider)
         var claims = LinkClaims(person: person, scope: scope, ref: ref, label: label)
         if storesAddresses { claims.address = storedSpelling(of: address) }
         fields.make(for: claims)

@@ -224,7 +224,7 @@ extension WorkerContext {
         _ tenant: KnownTenant,
         isAmendment: Bool = false
     ) -> [Draft] {
-        guard catalog.has(.feedback), !tenant.isErased else { return [] }
+        guard !tenant.isErased else { return [] }
         do {
             guard try known(key.person.erasure)?.suppressions.isEmpty == true else { return [] }
             let sealed: [UInt8] = try tenant.ring.sealRef(text, of: key.feedbackKey)

@@ -3,9 +3,8 @@
 //
 //     ref ──► 1 to 64 bytes, no address ──► sealed for the mark ──► a write ahead of the mark's own
 //
-// Nodes of the release before open no link that has a reference, so there is none before `quell
-// upgrade finalize`. Nobody is dropped over one: a person who opts out is stopped whatever becomes
-// of it, and of a row it is left out and counted.
+// A recipient who opts out is suppressed even if the external ID cannot be stored. An import leaves
+// out a row's invalid ID, and counts it.
 
 package import Cluster
 import NodeAPI
@@ -43,7 +42,6 @@ extension WorkerContext {
     }
 
     func ref(_ text: String, named name: String) throws -> [UInt8] {
-        try catalog.require(.externalIDs)
         do throws(RefFault) { return try checkedRef(Array(text.utf8).span) } catch {
             let why =
                 switch error {
@@ -106,7 +104,7 @@ extension WorkerContext {
     /// It must directly precede the bounce's own write, because the history pairs them by time.
     package func drafts(bounceStatus raw: UInt16, of key: MarkKey, _ tenant: KnownTenant) -> [Draft]
     {
-        guard raw != 0, key.reason.isBounce, catalog.has(.bounceStatuses) else { return [] }
+        guard raw != 0, key.reason.isBounce else { return [] }
         return drafts(feedback: [UInt8(raw >> 8), UInt8(raw & 0xFF)], on: key, tenant)
     }
 }
