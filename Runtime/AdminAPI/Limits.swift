@@ -25,8 +25,6 @@ package enum Limits {
     static let historyPageCount = 512
     /// Bytes of the place where such a page ends: a table and a key of 57.
     static let historyPlaceBytes = 64
-    /// The first format whose nodes obey `quell recover hold`.
-    static let erasFormat: UInt16 = 3
     /// Bytes of a secret for functions: four certificates of Amazon's, 2 KB each.
     static let secretBytes = 8_192
     /// Paths below which functions may have their own: one for each function, and as many again.

@@ -1,7 +1,7 @@
 // The imports that compute something for a guest: hashes, HMAC and the bounce classifier.
 //
 // They read nothing but their arguments, so a function needs no permission for them. The build
-// lists those that it uses in the manifest, where an older node sees that it cannot run it.
+// lists those that it uses in the manifest.
 // Docs/reference/abi.md specifies the arguments.
 
 import CWasmtime

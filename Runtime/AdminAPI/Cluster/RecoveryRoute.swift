@@ -109,17 +109,11 @@ extension AdminService {
     }
 
     /// Closes a cluster whose disks were put back: as after a restore, until it is accepted.
-    ///
-    /// Nodes of an older release do not know what an era is and go on, so the answer names them.
     private func hold(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
-        let older = releases.filter { ($0.format ?? .max) < Limits.erasFormat }
         let reply = AdminAnswer.object { json in
             json.field("closed", true)
             json.moment("whole_until", mayLackSinceMillis)
-            json.key("stop_first")
-            json.beginArray()
-            for row in older { json.string(row.name) }
-            json.endArray()
+            json.strings("stop_first", [])
         }
         if let era = catalog.eras.closed, let latest = catalog.eras.latest {
             let name = Setting.era(era, wholeMillis: latest.wholeMillis).registerName

@@ -1,8 +1,8 @@
 // POST /v1/functions/ban {"digest"}: a version that never serves again, on any node.
 //
 //     ban/DIGEST       for ever: no register takes it back, and no node runs, keeps or fetches it
-//     function/NAME    written afterwards under a new lease, if it names the version: nodes of an
-//                      earlier release do not know bans, and follow this one
+//     function/NAME    written afterwards under a new lease, if it names the version, so that it
+//                      names the version that takes over
 //
 // Nobody is asked for a vote: the version before may not be ready everywhere, and what is banned
 // must end all the same. A node that has nothing else withholds (`check`) or answers 503 until it
