@@ -94,7 +94,8 @@ struct CountBatch {
             if case .list = change.body { continue }
             for one in change.mark(nth).suppressions {
                 let isListed: Bool =
-                    !isErased && rules.isListed(one, of: key) ? try isKept(one, passage, transaction) : false
+                    !isErased && rules.isListed(one, of: key)
+                    ? try isKept(one, passage, transaction) : false
                 add(one, key, isListed: isListed, isCounted: remaining.contains(one.dot))
                 remaining.removeAll { $0 == one.dot }
             }
