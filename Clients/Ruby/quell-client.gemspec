@@ -2,7 +2,7 @@
 
 Gem::Specification.new do |spec|
   spec.name = "quell-client"
-  spec.version = "0.9.0"
+  spec.version = "0.10.0"
   spec.summary = "Client for the Quell opt-out service, with an Action Mailer integration"
   spec.authors = ["The Quell authors"]
   spec.license = "Apache-2.0"

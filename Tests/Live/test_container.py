@@ -29,7 +29,7 @@ def docker(*words, text=True, **named):
 
 @pytest.fixture
 def image(tmp_path, full, monkeypatch):
-    """`quell:0.9.0`, as the first line of the file makes it."""
+    """`quell:0.10.0`, as the first line of the file makes it."""
     (tmp_path / "containers.conf").write_text(SETTINGS)
     monkeypatch.setenv("CONTAINERS_CONF", str(tmp_path / "containers.conf"))
     if not full:
@@ -43,10 +43,10 @@ def image(tmp_path, full, monkeypatch):
     with subprocess.Popen(["tar", "-C", tmp_path / "base", "-c", "."],
                           stdout=subprocess.PIPE) as tar:
         docker("import", "-", BASE, stdin=tar.stdout)
-    docker("build", "--pull=never", "--network", "host", "-t", "quell:0.9.0", "-f", FILE,
+    docker("build", "--pull=never", "--network", "host", "-t", "quell:0.10.0", "-f", FILE,
            ROOT / ".build" / "packages")
-    yield "quell:0.9.0"
-    docker("rmi", "--force", "quell:0.9.0", BASE)
+    yield "quell:0.10.0"
+    docker("rmi", "--force", "quell:0.10.0", BASE)
 
 
 @pytest.mark.integration
