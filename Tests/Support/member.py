@@ -59,12 +59,14 @@ class Cipher:
 class Member:
     """A node by its id alone; `link` dials another one."""
 
-    def __init__(self, cluster_key, node=None, name=b"m", versions=VERSIONS):
+    def __init__(self, cluster_key, node=None, name=b"m", versions=VERSIONS, cluster=0,
+                 is_cache=False):
         self.key = derived(cluster_key, b"", b"quell-cluster-key/links-1")
         self.key_id = hashlib.sha256(b"quell-link-key-id-1" + self.key).digest()[:4]
         self.node = node or int.from_bytes(os.urandom(8), "big") | 1
         self.epoch = 1 << 32 | 7
         self.name, self.versions = name, versions
+        self.cluster, self.is_cache = cluster, is_cache
         self.heard = 0
         self.stream = self.datagrams = None
 
@@ -75,8 +77,9 @@ class Member:
 
     def hello(self, exchange):
         """Who we are, before sealing."""
-        # The last byte says that it holds all marks, which makes it a member and no cache node.
-        own = struct.pack(">BQQQHHB", 1, self.node, self.epoch, 0, *self.versions, 1)
+        # The last byte says whether it holds all marks, which makes it a member and no cache node.
+        own = struct.pack(
+            ">BQQQHHB", 1, self.node, self.epoch, self.cluster, *self.versions, not self.is_cache)
         own += field(self.name) + field(b"z9") + field(b"") + field(b"127.0.0.1:9")
         return own + exchange
 
@@ -96,7 +99,7 @@ class Member:
         theirs = head[8:24]
         sealed = self.take(int.from_bytes(head[24:], "big"))
         plain = self.cipher(self.key, ours + theirs, HELLO, 1).open(head, sealed)
-        node, epoch = struct.unpack_from(">QQ", plain, 1)
+        node, epoch, self.peer_cluster = struct.unpack_from(">QQQ", plain, 1)
         at = 30
         for _ in range(4):
             at += 2 + int.from_bytes(plain[at:at + 2], "big")

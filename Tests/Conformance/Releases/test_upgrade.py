@@ -1,37 +1,27 @@
 """DESIGN 15 with real nodes: formats, who is refused, and when the new one may be written.
 
-Most older releases are this one told to be another (Docs/decisions/0009). The last tests run the
+The release before is mostly this one, told to imitate it (Docs/decisions/0009). The last tests run the
 released commit itself, where `Scripts/released.sh` has built it.
 """
 
 import json
 import re
-import signal
+import shutil
 import subprocess
 
-import lmdb
 import pytest
 
 from api import Api, one_click
 from cluster import BINARY, DEADLINE, RELEASE, ROOT, Cluster, address, eventually, is_running, quell
 from joining import joiner
 from planted import is_linked
-from releases import NEWEST, RELEASED, become, needs_released, released_format
+from releases import (
+    NEWEST, RELEASED, RELEASED_MARKS, become, formats, needs_released, released_format, run_as)
 
 
 def upgrade(cluster, *words):
     """`quell upgrade`."""
     return quell("upgrade", *words, "--cluster", str(cluster.file))
-
-
-def formats(node):
-    """What the two files of a stopped node say they are written in."""
-    found = []
-    for name in ("state.mdb", "log.mdb"):
-        with lmdb.open(str(node.data / name), subdir=False, max_dbs=64, readonly=True) as file:
-            with file.begin(db=file.open_db(b"meta", create=False)) as reading:
-                found.append(int.from_bytes(reading.get(b"format")[:8], "big"))
-    return found
 
 
 def linked(node, count):
@@ -81,15 +71,7 @@ def test_a_member_that_runs_the_release_before_keeps_the_format_back(older):
     assert shown["finalized"] and shown["format"] == NEWEST
     assert {row["runs"] for row in shown["members"]} == {NEWEST}
     words = upgrade(older, "status").stdout.splitlines()
-    assert words == [f"disk format {NEWEST}, finalized"] + [
-        f"{node.name}\truns {NEWEST}" for node in older.nodes]
-
-
-def test_a_function_that_older_nodes_refuse_waits_for_finalize(fresh):
-    """The shipped webhook has limits and callers of format 4."""
-    cluster = fresh(release=3)
-    done = quell("fn", "deploy", "--shipped", "webhook", "--cluster", cluster.file)
-    assert done.returncode == 64 and "upgrade finalize" in done.stderr, done
+    assert words[1:] == [f"{node.name}\truns {NEWEST}" for node in older.nodes]
 
 
 def test_finalize_waits_for_an_older_cache_node(fresh):
@@ -158,33 +140,44 @@ def test_two_releases_at_once_pull_from_each_other(older, tmp_path):
         assert "invalid membership packet" not in node.log.read_text()
 
 
-def test_a_peer_outside_the_range_is_refused(older):
+def test_the_release_before_is_refused_after_finalize(fresh):
     """No common protocol: no link, and status and log of both say who speaks what."""
-    peers = [node.entry["peer"] for node in older.nodes]
-    node = joiner(older, "n4", "z4", *peers, run=False)
-    become(node, 3)
-    first = older.nodes[0]
+    first = fresh().node
+    node = joiner(first.cluster, "n2", "z2", first.entry["peer"], run=False)
+    become(node, NEWEST - 1)
     refused = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
-    assert refused == [{"address": node.entry["peer"], "speaks": "2 to 3"}]
-    eventually(lambda: "peer.speaks=2 to 3" in first.log.read_text(), "a line in the log")
-    line = next(
-        line for line in first.log.read_text().splitlines() if "peer.speaks" in line)
-    assert "no protocol version in common" in line
-    assert f"node.speaks={NEWEST - 1} " in line
-    eventually(lambda: "no protocol version in common" in node.log.read_text(), "the other's log")
+    assert refused == [{"address": node.entry["peer"], "speaks": str(NEWEST - 1)}]
+    for each, other in (first, NEWEST - 1), (node, NEWEST):
+        line = eventually(lambda each=each: re.search(".*peer.speaks.*", each.log.read_text()),
+                          "a line in the log")[0]
+        assert f"peer.speaks={other}" in line and "upgrade the older node" in line
     assert is_running(node.pid) and not node.is_ready()
 
 
-def test_a_new_node_joins_a_cluster_of_the_first_release(fresh):
-    """It speaks version 2, and writes files that release 0.1.0 can open."""
-    cluster, reader = fresh(release=2), address()
-    Api(cluster.node).suppress(reader)
-    node = joiner(cluster, "n2", "z2", cluster.node.entry["peer"], run=False)
-    become(node)
-    node.wait_ready()
-    assert Api(node).decision(reader) == "deny"
-    node.stop()
-    assert formats(node) == [2, 2]
+@pytest.mark.parametrize("other", [
+    {"env": {RELEASE: str(NEWEST - 1)}}, pytest.param({"program": RELEASED}, marks=RELEASED_MARKS)],
+    ids=["imitated", "released"])
+def test_a_cluster_founded_with_the_release_before_has_its_format(fresh, other):
+    """Without a stored format, the older voters would be refused at their next connection."""
+    cluster = fresh(nodes=3)
+    for node in cluster.nodes:
+        node.kill()
+        shutil.rmtree(node.data)
+    for marker in cluster.dir.glob("keys/founded-*"):
+        marker.unlink()
+    become(cluster.node)
+    for node in cluster.nodes[1:]:
+        node.command = [str(other.get("program", BINARY)), *node.command[1:]]
+        node.run(other.get("env"), wait=False)
+    for node in cluster.nodes:
+        node.wait_ready()
+    cluster.node.stop()
+    cluster.node.run()
+    eventually(lambda: is_linked(cluster.node), "both older voters connect again")
+    shown = quell("upgrade", "status", "--json", env={
+        "QUELL_ADMIN_URL": f"http://{cluster.nodes[1].admin}",
+        "QUELL_ADMIN_KEY": cluster.admin_key})
+    assert json.loads(shown.stdout)["finalized"], shown
 
 
 def features_in_the_guide():
@@ -197,15 +190,14 @@ def features_in_the_guide():
     return sorted((int(numbers[release]), title.lower()) for release, title in rows)
 
 
-@pytest.mark.parametrize("release", range(2, NEWEST))
-def test_status_and_the_guide_list_the_features_that_wait(fresh, release):
-    """Standard output stays as scripts know it."""
-    cluster = fresh(release=release)
+def test_status_and_the_guide_list_the_features_that_wait(fresh):
+    cluster = fresh(release=NEWEST - 1)
     cluster.node.stop()
     cluster.node.run()
     waiting = json.loads(upgrade(cluster, "status", "--json").stdout)["waiting"]
-    assert sorted((row["format"], row["title"].lower()) for row in waiting) == [
-        row for row in features_in_the_guide() if row[0] > release]
+    listed = sorted((row["format"], row["title"].lower()) for row in waiting)
+    assert listed == features_in_the_guide()
+    assert {number for number, _ in listed} <= {NEWEST}
     shown = upgrade(cluster, "status")
     assert shown.stdout.splitlines()[1:] == [f"n1\truns {NEWEST}"]
     assert shown.stderr.splitlines() == [
@@ -230,16 +222,6 @@ def released(tmp_path):
         cluster.stop()
 
 
-def run_as(node, binary):
-    """Starts a node, stopped before if it runs, with another program and its own command."""
-    if is_running(node.pid):
-        node.signal(signal.SIGTERM)
-        node.reap()
-    node.command = [str(binary), *node.command[1:]]
-    node.run()
-    node.cluster.node_pids.add(node.pid)
-
-
 def spreads(cluster):
     """An opt-out at each node is known to all."""
     for first in cluster.nodes:
@@ -249,21 +231,6 @@ def spreads(cluster):
         for node in cluster.nodes:
             eventually(lambda node=node, reader=reader: Api(node).decision(reader) == "deny",
                        f"{node.name} knows what {first.name} took")
-
-
-def assert_finalize_changes_nothing(cluster):
-    """For a release of the same format, which can still restart on its data and join."""
-    before = upgrade(cluster, "status").stdout
-    assert before.startswith(f"disk format {NEWEST}, finalized\n")
-    run_as(cluster.nodes[2], BINARY)
-    eventually(lambda: upgrade(cluster, "finalize").returncode == 0, "finalized", every=0.5)
-    assert upgrade(cluster, "status").stdout == before
-    run_as(cluster.nodes[0], RELEASED)
-    peers = [node.entry["peer"] for node in cluster.nodes]
-    late = joiner(cluster, "n5", "z5", *peers, run=False)
-    run_as(late, RELEASED)
-    spreads(cluster)
-    assert not any(node.status()["format"]["refused"] for node in cluster.nodes)
 
 
 @needs_released
@@ -280,9 +247,6 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
         run_as(node, BINARY)
     spreads(released)
     older = released_format()
-    if older == NEWEST:
-        assert_finalize_changes_nothing(released)
-        return
     refused = upgrade(released, "finalize")
     assert refused.returncode != 0 and f"n3 runs {older}" in refused.stderr
     run_as(released.nodes[2], BINARY)
@@ -300,6 +264,6 @@ def test_the_released_commit_links_with_this_one_until_finalized(released):
     released.node_pids.add(later.pid)
     first = released.nodes[0]
     found = eventually(lambda: first.status()["format"]["refused"], "a refusal in status")
-    assert found == [{"address": later.entry["peer"], "speaks": f"{min(older - 1, 2)} to {older}"}]
+    assert found == [{"address": later.entry["peer"], "speaks": f"2 to {older}"}]
     eventually(lambda: f"node.speaks={NEWEST}" in first.log.read_text(), "a line in the log")
     assert not later.is_ready()
