@@ -77,9 +77,9 @@ extension AdminService {
         json.endArray()
         json.key("waiting")
         json.beginArray()
-        for feature in Feature.allCases where !catalog.has(feature) {
+        for feature in Feature.all where !catalog.has(feature) {
             json.beginObject()
-            json.field("name", feature.rawValue)
+            json.field("name", feature.name)
             json.field("title", feature.title)
             json.field("format", Int(feature.firstFormat))
             json.endObject()

@@ -39,14 +39,6 @@ package struct ForwarderStatus: Equatable, Sendable {
         undeliveredCount = bytes[17...].prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
     }
 
-    /// The status for a cluster without `Feature.undeliveredReports`, which must not look healthy.
-    package var withUndeliveredAsLag: ForwarderStatus {
-        var status: ForwarderStatus = self
-        status.isLagging = isLagging || undeliveredCount > 0
-        status.undeliveredCount = 0
-        return status
-    }
-
     /// The register's value.
     package func bytes(atMillis millis: UInt64) -> [UInt8] {
         var bytes: [UInt8] = [repairs ? 1 : 0]
