@@ -1,7 +1,8 @@
 """A rolling upgrade from the release before to this one, under load: no failed request.
 
 The clients do what a balancer does: whoever gets no answer, or 503, from one node asks the next.
-A request has failed when no node has served it.
+A request has failed when no node has served it. The clients of a cache node or a site have no other
+node, except while their own is being upgraded.
 """
 
 import http.client
@@ -13,7 +14,8 @@ import time
 import pytest
 
 from api import Api, FORM, ONE_CLICK, one_click
-from cluster import BINARY, RELEASE, Dialed, address, eventually, exchange, quell, split
+from cluster import (
+    BINARY, RELEASE, Dialed, address, call, eventually, exchange, outlast, quell, split)
 from fn import admin
 from releases import NEWEST, RELEASED, needs_released, released_format
 
@@ -24,9 +26,9 @@ THREADS = 6
 class Balanced(threading.Thread):
     """One client behind a balancer: opt-outs and checks, one after the other."""
 
-    def __init__(self, cluster, tokens, queries, seed):
+    def __init__(self, cluster, tokens, queries, seed, nodes):
         super().__init__()
-        self.nodes, self.tokens, self.queries = list(cluster.nodes), tokens, queries
+        self.nodes, self.tokens, self.queries = nodes, tokens, queries
         self.key, self.chance = cluster.api_key, random.Random(seed)
         self.stopping = False
         self.served = self.retried = 0
@@ -48,10 +50,10 @@ class Balanced(threading.Thread):
 
     def ask(self, method, path, body, headers):
         """True when some node has served it; each is asked once, beginning anywhere."""
-        said = []
-        first = self.chance.randrange(len(self.nodes))
-        for step in range(len(self.nodes)):
-            node = self.nodes[(first + step) % len(self.nodes)]
+        said, nodes = [], self.nodes
+        first = self.chance.randrange(len(nodes))
+        for step in range(len(nodes)):
+            node = nodes[(first + step) % len(nodes)]
             try:
                 link = self.links.get(node.name) or Dialed(*split(node.http), timeout=10)
                 self.links[node.name] = link
@@ -77,6 +79,13 @@ def become(node, release=None, program=BINARY):
     node.cluster.node_pids.add(node.pid)
 
 
+def drain(node):
+    """The first step of the upgrade guide."""
+    node.signal(signal.SIGUSR1)
+    eventually(lambda: call(node.admin, "GET", "/readyz?for=stop").text.startswith("may stop"),
+               f"{node.name} may stop")
+
+
 def change_a_setting_at_each_node(cluster):
     """Each command replaces the one before, on old and new nodes."""
     path = "/v1/functions/prefixes"
@@ -95,8 +104,10 @@ def test_rolling_upgrade(fresh, full, figure):
 
 @needs_released
 def test_rolling_upgrade_from_a_release(fresh, figure):
-    """The same from a real release, whose command line then works with the upgraded nodes."""
-    cluster = upgrade_under_load(fresh, True, figure, released_format(), program=RELEASED)
+    """The same from the real release, by the guide and with a cache node and a site. Its command
+    line then works with the upgraded nodes."""
+    cluster = upgrade_under_load(
+        fresh, True, figure, released_format(), has_edge=True, program=RELEASED)
 
     def run(*words):
         return quell(*words, "--cluster", cluster.file, program=RELEASED)
@@ -113,15 +124,20 @@ def test_rolling_upgrade_from_a_release(fresh, figure):
         assert done.returncode == 0, done
 
 
-def upgrade_under_load(fresh, full, figure, old_format, **old):
+def upgrade_under_load(fresh, full, figure, old_format, has_edge=False, **old):
     """Upgrades every node, takes the first one back and forward again, and finalizes."""
-    cluster = fresh("--staleness-bound", "5s", nodes=3, **old)
+    cluster = fresh("--staleness-bound", "5s", *["--site"] * has_edge, nodes=3,
+                    caches=int(has_edge), **old)
+    edge = [*cluster.caches, cluster.site] if has_edge else []
     assert {node.status()["format"]["runs"] for node in cluster.nodes} == {old_format}
-    steps = [*((node, {}) for node in cluster.nodes), (cluster.node, old), (cluster.node, {})]
+    # The cache node is upgraded before the voters, and the site after them.
+    steps = [(node, {}) for node in (*edge[:1], *cluster.nodes, *edge[1:])]
+    steps += [(node, version) for version in (old, {}) for node in (cluster.node, *edge)]
     readers = [address() for _ in range(2_000)]
     tokens = [link["token"] for link in Api(cluster.node).links(readers)]
     queries = [f"stream=marketing&topic=news&address={reader}" for reader in readers]
-    clients = [Balanced(cluster, tokens, queries, seed) for seed in range(THREADS)]
+    homes = [cluster.nodes] * THREADS + [[node] for node in edge]
+    clients = [Balanced(cluster, tokens, queries, seed, home) for seed, home in enumerate(homes)]
     for client in clients:
         client.start()
 
@@ -132,10 +148,19 @@ def upgrade_under_load(fresh, full, figure, old_format, **old):
     begun = time.monotonic()
     try:
         for node, version in steps:
+            for client, home in zip(clients, homes):
+                client.nodes = edge if home == [node] else home
             serve_more()
+            if has_edge:
+                drain(node)
             become(node, **version)
             node.wait_ready()
-            assert node.status()["format"]["runs"] == (old_format if version else NEWEST)
+            if has_edge:
+                outlast(2)
+            if node not in edge:
+                assert node.status()["format"]["runs"] == (old_format if version else NEWEST)
+            # A connection to the old process would fail the first request at its only node.
+            serve_more()
             change_a_setting_at_each_node(cluster)
         serve_more()
         eventually(
