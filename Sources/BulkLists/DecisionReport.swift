@@ -3,21 +3,21 @@
 import Client
 import ClientBulk
 import CommandSupport
+import Wire
 
 extension ListDecisions {
-    /// One indented line for each value; `verb` says what happens to an opt-out.
+    /// One indented line for each value.
     ///
     /// `takesAll` says that --all has made every row an opt-out.
-    func lines(verb: String = "suppressed", takesAll: Bool = false) -> [String] {
+    func lines(takesAll: Bool = false) -> [String] {
         all.map { decision in
             let quoted: String = "`\(decision.value ?? "")`"
             let plain: String? = ["(a date)": "filled in", "(empty)": "empty"][decision.value ?? ""]
-            let value: String = Terminal.words(plain ?? quoted, piped: quoted)
+            let value: String = plain ?? quoted
             let cause: String =
                 decision.column.map { "`\($0)` is \(value)" }
                 ?? "no column shows a subscription state"
             let rows: String = decision.count == 1 ? "1 row" : "\(decision.count) rows"
-            let line: String = "  \(rows) \(decision.isSuppressed ? verb : "skipped"): \(cause)"
             let optOuts: String = decision.count == 1 ? "an opt-out" : "opt-outs"
             let meaning: String = decision.isSuppressed ? "read as \(optOuts)" : "skipped"
             let why: String =
@@ -25,15 +25,15 @@ extension ListDecisions {
             let detail: String = decision.column == nil ? "" : " (\(cause))"
             let end: String =
                 takesAll && decision.isSuppressed ? " under --all\(detail)" : ", because \(why)"
-            return Terminal.words("  \(rows) \(meaning)\(end)", piped: line)
+            return "  \(rows) \(meaning)\(end)"
         }
     }
 
-    var json: JSONText.Value {
-        .list(
+    var json: JSONValue {
+        .array(
             all.map { decision in
-                JSONText.object([
-                    ("action", .text(decision.isSuppressed ? "suppress" : "skip")),
+                JSONValue(members: [
+                    ("action", .string(decision.isSuppressed ? "suppress" : "skip")),
                     ("column", .maybe(decision.column)), ("value", .maybe(decision.value)),
                     ("count", .count(decision.count)),
                 ])

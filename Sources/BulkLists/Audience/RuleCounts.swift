@@ -2,6 +2,7 @@
 
 import Client
 import CommandSupport
+import Wire
 
 /// The counts of one run of `quell check --file`.
 struct RuleCounts {
@@ -32,13 +33,13 @@ struct RuleCounts {
 
     var lines: [String] { sorted.map { "\($0.value) \($0.key.words)" } }
 
-    var json: JSONText.Value {
-        .list(
+    var json: JSONValue {
+        .array(
             sorted.map { cause, count in
-                JSONText.object([
-                    ("rule", .text(cause.rule)), ("rule_reason", .maybe(cause.reason)),
-                    ("decision", .text(cause.isFinal ? "deny" : "later")),
-                    ("count", .number(Int64(count))),
+                JSONValue(members: [
+                    ("rule", .string(cause.rule)), ("rule_reason", .maybe(cause.reason)),
+                    ("decision", .string(cause.isFinal ? "deny" : "later")),
+                    ("count", .count(count)),
                 ])
             }
         )

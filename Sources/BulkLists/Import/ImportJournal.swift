@@ -4,8 +4,7 @@
 //                          "list": size, time, both ends      "progress": rows done, what became}
 //
 // It is believed only when all but the progress is what this run has, too: a row that was skipped
-// because another cluster has it is a person who is written to. A journal of a release that did not
-// name the cluster is never believed.
+// because another cluster has it is a person who is written to.
 
 import Client
 import ClientBulk
@@ -107,11 +106,11 @@ struct ImportJournal {
     private static let endBytes = 1_024
 
     private let path: String
-    private let place: ImportPlace?
+    private let place: ImportPlace
     private let options: [String]
     private let list: List?
     private var isBroken = false
-    /// The import's ID; nil for an undo, and before format 4.
+    /// The import's ID; nil for an undo.
     private(set) var id: String?
 
     private var idPath: String { path + "-id" }
@@ -121,11 +120,10 @@ struct ImportJournal {
 
     /// Looks at the list, and not yet at what an earlier run wrote.
     ///
-    /// `place` is nil where the node does not say it; then nothing is kept. `options` are all that
-    /// changes what a row of the list does.
+    /// `options` are all that changes what a row of the list does.
     init(
         file: String,
-        place: ImportPlace?,
+        place: ImportPlace,
         options: [String],
         build: (version: String, commit: String)
     ) {
@@ -150,7 +148,6 @@ struct ImportJournal {
         do { record = try JSONDecoder().decode(Record.self, from: bytes) } catch {
             return anew("the earlier run did not record its target cluster")
         }
-        guard let place else { return anew("this node does not report its cluster ID") }
         guard record.place.cluster == place.cluster else {
             return anew("the earlier run was into another cluster")
         }
@@ -195,7 +192,7 @@ struct ImportJournal {
     }
 
     private mutating func write(_ progress: ImportProgress, to file: String) {
-        guard let list, let place, !isBroken else { return }
+        guard let list, !isBroken else { return }
         let record = Record(place: place, options: options, list: list, progress: progress, id: id)
         do {
             try Files.replace(file, Array(try JSONEncoder().encode(record)), mode: 0o644)

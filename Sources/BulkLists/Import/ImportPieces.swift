@@ -54,7 +54,7 @@ struct ImportPieces: ~Copyable {
     deinit { asked?.close() }
 
     /// What was read from which column.
-    var summary: String { reader.reading.words }
+    var summary: String { reader.reading.words() }
     /// Which values decided the rows.
     var decisions: ListDecisions { reader.decisions }
 

@@ -4,11 +4,11 @@ import Client
 import ClientBulk
 package import CommandSupport
 import Foundation
+import Wire
 
 package struct ImportRun {
     private var options: ImportOptions
     private let doors: Endpoints
-    private let place: ImportPlace?
     private let streams: ImportStreams
     let meter: Meter
     private(set) var journal: ImportJournal
@@ -48,22 +48,10 @@ package struct ImportRun {
             )
         }
         for warning in warnings { note("quell: warning: \(warning)") }
-        self.place = place
         self.streams = streams
-        if options.skipResubscribed {
-            let isAble = try doors.insist(&client, while: { true }) { open throws(ClientError) in
-                try open.skipsResubscribed()
-            }
-            guard isAble else {
-                throw Failure(.usage, "--skip-resubscribed needs a newer node; upgrade it first")
-            }
-        }
         if options.choices.takesDomainRules {
-            let isAble = try doors.insist(&client, while: { true }) { open throws(ClientError) in
-                try open.takesDomainRules()
-            }
-            guard isAble else {
-                throw Failure(.usage, "--domain-rules needs a newer node; upgrade it first")
+            try doors.insist(&client, while: { true }) { open throws(ClientError) in
+                try open.requireDomainRules()
             }
         }
         // The journal of an earlier release lacks this field, and its import must keep its ID.
@@ -248,13 +236,6 @@ package struct ImportRun {
                 "--stream is missing: name the stream to suppress, or * for every stream"
             )
         }
-        if piece.exportedCount > 0, place == nil {
-            throw Failure(
-                .rejectedRows,
-                "\(options.file) is an export, and this node's release cannot import "
-                    + "exports; upgrade it first"
-            )
-        }
     }
 
     private mutating func take(_ piece: ListPiece, _ answer: ImportAnswer) {
@@ -333,12 +314,8 @@ extension ImportRun {
 
     private func words(_ accepted: Int, _ already: Int) -> String {
         let isUndo: Bool = options.undo != nil
-        let changed: String =
-            isUndo ? Terminal.words("removed", piped: "lifted") : "newly suppressed"
-        let kept: String =
-            isUndo
-            ? Terminal.words("kept from before", piped: "stand from before")
-            : Terminal.words("already suppressed", piped: "already")
+        let changed: String = isUndo ? "removed" : "newly suppressed"
+        let kept: String = isUndo ? "kept from before" : "already suppressed"
         return "\(accepted) \(changed), \(already) \(kept)"
     }
 }
@@ -374,28 +351,27 @@ extension ImportProgress {
         id: String?,
         echoesCount: Int?
     ) -> String {
-        func number(_ count: Int) -> JSONText.Value { .number(Int64(count)) }
-        var members: [(String, JSONText.Value)] = [
-            ("rows", number(rows)), ("accepted", number(accepted)), ("already", number(already)),
-            ("invalid", number(invalid)), ("skipped", number(skipped.count)),
-            ("dates_left_out", number(datesLeftOut.count)),
-            ("reasons_left_out", number(reasonsLeftOut.count)),
-            ("refs_left_out", number(refsLeftOut.count)),
-            ("before_consent", number(beforeConsent.count)),
-            ("expiring", number(expiring.count)), ("exceptions", number(exceptions.count)),
-            ("stops_transactional", number(transactional.count)),
-            ("resubscribed", number(resubscribed.count)), ("decisions", decisions.json),
+        var members: [(String, JSONValue)] = [
+            ("rows", .count(rows)), ("accepted", .count(accepted)), ("already", .count(already)),
+            ("invalid", .count(invalid)), ("skipped", .count(skipped.count)),
+            ("dates_left_out", .count(datesLeftOut.count)),
+            ("reasons_left_out", .count(reasonsLeftOut.count)),
+            ("refs_left_out", .count(refsLeftOut.count)),
+            ("before_consent", .count(beforeConsent.count)),
+            ("expiring", .count(expiring.count)), ("exceptions", .count(exceptions.count)),
+            ("stops_transactional", .count(transactional.count)),
+            ("resubscribed", .count(resubscribed.count)), ("decisions", decisions.json),
             ("warnings", .texts(decisions.warnings)),
-            ("earlier_rows", number(earlier.rows)), ("earlier_accepted", number(earlier.accepted)),
-            ("millis", number(Int(seconds * 1_000))), ("id", .maybe(id)),
+            ("earlier_rows", .count(earlier.rows)), ("earlier_accepted", .count(earlier.accepted)),
+            ("millis", .count(Int(seconds * 1_000))), ("id", .maybe(id)),
             ("streams", .texts(streams?.sorted() ?? [])),
         ]
         if let objections {
-            members.append(("objections_accepted", number(objections.accepted)))
-            members.append(("objections_already", number(objections.already)))
-            members.append(("objections_skipped", number(objections.skipped)))
+            members.append(("objections_accepted", .count(objections.accepted)))
+            members.append(("objections_already", .count(objections.already)))
+            members.append(("objections_skipped", .count(objections.skipped)))
         }
-        if let echoesCount { members.append(("echoes", number(echoesCount))) }
-        return JSONText.object(members)
+        if let echoesCount { members.append(("echoes", .count(echoesCount))) }
+        return JSONValue(members: members).text
     }
 }

@@ -4,6 +4,7 @@ import Client
 import ClientBulk
 package import CommandSupport
 import Foundation
+import Wire
 
 /// Reads a list as an import would, and sends none of its rows.
 package struct ImportSurvey {
@@ -84,27 +85,17 @@ package struct ImportSurvey {
         let decisions = reader.decisions
         decisions.warn(file: file)
         if options.json { return Terminal.write(line(found, reasons, reading, decisions)) }
-        let plain: String = reading.words.replacing("; address", with: "\ncolumns: address")
-            .replacing("columns named in", with: "header in")
-            .replacing("no line that names columns", with: "no header")
-            .replacing(", created_at from ", with: ", date from ")
-            .replacing(", until from ", with: ", expiry from ")
-        Terminal.write(Terminal.words("format: \(plain)", piped: reading.words))
-        if let sample = reader.sample {
-            Terminal.write("first address\(Terminal.words(" (masked)", piped: "")): \(sample)")
-        }
-        let link: String = Terminal.words("with the reason", piped: "for")
-        let parts = reasons.map { "\($0.value) \(link) \($0.key)" }.joined(separator: ", ")
-        let people: String = Terminal.outputCount(found.people, "person", "people")
-        let rejected: String = Terminal.outputCount(found.invalid, "row")
+        Terminal.write("format: " + reading.words(joint: "\ncolumns: "))
+        if let sample = reader.sample { Terminal.write("first address (masked): \(sample)") }
+        let parts = reasons.map { "\($0.value) with the reason \($0.key)" }.joined(separator: ", ")
+        let people: String = Terminal.count(found.people, "person", "people")
+        let rejected: String = Terminal.count(found.invalid, "row")
         Terminal.write(
             "\(people) would be suppressed\(parts.isEmpty ? "" : ": " + parts); "
                 + "\(rejected) rejected, \(found.skipped.count) skipped"
         )
-        for line in decisions.lines(verb: "to suppress", takesAll: options.choices.takesAll) {
-            Terminal.write(line)
-        }
-        Terminal.write(Terminal.words("Nothing was changed (dry run).", piped: "nothing was sent"))
+        for line in decisions.lines(takesAll: options.choices.takesAll) { Terminal.write(line) }
+        Terminal.write("Nothing was changed (dry run).")
     }
 
     private func line(
@@ -113,29 +104,28 @@ package struct ImportSurvey {
         _ reading: ListSummary,
         _ decisions: ListDecisions
     ) -> String {
-        func number(_ count: Int) -> JSONText.Value { .number(Int64(count)) }
-        let counts: [String] = reasons.map { reason in
-            JSONText.object([("reason", .text(reason.key)), ("count", number(reason.value))])
+        let counts: [JSONValue] = reasons.map { reason in
+            JSONValue(members: [("reason", .string(reason.key)), ("count", .count(reason.value))])
         }
-        let columns: [String] = reading.columns.map(\.json)
-        let members: [(String, JSONText.Value)] = [
-            ("rows", number(found.rows)), ("people", number(found.people)),
-            ("invalid", number(found.invalid)), ("skipped", number(found.skipped.count)),
-            ("format", .maybe(reading.format)), ("encoding", .text(reading.encoding)),
+        let columns: [JSONValue] = reading.columns.map(\.json)
+        let members: [(String, JSONValue)] = [
+            ("rows", .count(found.rows)), ("people", .count(found.people)),
+            ("invalid", .count(found.invalid)), ("skipped", .count(found.skipped.count)),
+            ("format", .maybe(reading.format)), ("encoding", .string(reading.encoding)),
             ("separator", .maybe(reading.separator)),
-            ("header_line", reading.headerLine.map(number) ?? .number(nil)),
-            ("columns", .list(columns)), ("reasons", .list(counts)),
+            ("header_line", .count(reading.headerLine)),
+            ("columns", .array(columns)), ("reasons", .array(counts)),
             ("decisions", decisions.json), ("warnings", .texts(decisions.warnings)),
         ]
-        return JSONText.object(members)
+        return JSONValue(members: members).text
     }
 }
 
 extension ListSummary.Column {
-    fileprivate var json: String {
-        JSONText.object([
-            ("is", .text(meaning)), ("name", .maybe(name)),
-            ("number", .number(number > 0 ? Int64(number) : nil)),
+    fileprivate var json: JSONValue {
+        JSONValue(members: [
+            ("is", .string(meaning)), ("name", .maybe(name)),
+            ("number", .count(number > 0 ? number : nil)),
         ])
     }
 }

@@ -43,13 +43,9 @@ struct StreamOption {
     private static func canCopy(to stream: String, _ nodes: Endpoints) throws(Failure) -> Bool {
         guard stream != "*" else { return false }
         var client: QuellClient?
-        let isAble: Bool? = try nodes.insist(&client, while: { true }) { open throws(ClientError) in
+        return try nodes.insist(&client, while: { true }) { open throws(ClientError) in
             try open.copiesRows(to: stream)
         }
-        guard let isAble else {
-            throw Failure(.usage, "--stream with this export needs a newer node; upgrade it first")
-        }
-        return isAble
     }
 
     /// Notes the streams that a piece names.

@@ -52,21 +52,19 @@ public struct ImportPlace: Codable, Equatable, Sendable {
 
 /// The streams of the tenant that gets the rows.
 package struct ImportStreams: Sendable {
-    /// Empty from a node before release 0.6.0.
     package fileprivate(set) var all: Set<String> = []
-    /// Such a node tells this only of the request's stream.
     package fileprivate(set) var essential: [String] = []
 }
 
 extension QuellClient {
     /// Asks where rows would go, and whether they may; nothing is imported.
     ///
-    /// - Returns: no place for a node of release 0.1.0, and a new import ID since format 4.
+    /// - Returns: the place, and a new import ID.
     public func importPlace(
         stream: String?,
         topic: String = "*",
         reason: String? = nil
-    ) throws(ClientError) -> (place: ImportPlace?, id: String?, warnings: [String]) {
+    ) throws(ClientError) -> (place: ImportPlace, id: String?, warnings: [String]) {
         let found = try importTarget(stream: stream, topic: topic, reason: reason)
         return (found.place, found.id, found.warnings)
     }
@@ -77,7 +75,7 @@ extension QuellClient {
         topic: String,
         reason: String?
     ) throws(ClientError) -> (
-        place: ImportPlace?, id: String?, warnings: [String], streams: ImportStreams
+        place: ImportPlace, id: String?, warnings: [String], streams: ImportStreams
     ) {
         var body = PieceBody.addresses()
         body.bytes = Array("address\n".utf8)
@@ -87,9 +85,8 @@ extension QuellClient {
         let json = try ask(request(body, scope))
         guard let cluster = json["cluster"]?.string, let tenant = json["tenant"]?.string,
             let pepper = json["pepper"]?.string
-        else { return (nil, nil, [], ImportStreams()) }
+        else { throw unexpected("cluster, tenant and pepper") }
         var streams: ImportStreams = ImportStreams()
-        if let stream, json["essential"]?.bool == true { streams.essential = [stream] }
         for one in json["tenant_streams"]?.array ?? [] {
             guard let name = one["name"]?.string else { continue }
             streams.all.insert(name)
@@ -101,26 +98,17 @@ extension QuellClient {
         )
     }
 
-    /// Whether the node can skip rows that are older than a consent; nothing is imported.
-    public func skipsResubscribed() throws(ClientError) -> Bool {
-        let scope: [(StaticString, String)] = [("stream", "*"), ("skip_resubscribed", "true")]
-        return try ask(request(PieceBody.addresses(), scope))["resubscribed"] != nil
-    }
-
-    /// Whether the node reads `*@example.com` as a domain rule; nothing is imported.
-    ///
-    /// - Throws: the node's refusal if the tenant has not enabled domain rules.
-    public func takesDomainRules() throws(ClientError) -> Bool {
-        let scope: [(StaticString, String)] = [("stream", "*"), ("domain_rules", "true")]
-        return try ask(request(PieceBody.addresses(), scope))["domain_rules"] != nil
+    /// Throws the node's refusal unless the tenant has enabled domain rules; nothing is imported.
+    package func requireDomainRules() throws(ClientError) {
+        _ = try ask(request(PieceBody.addresses(), [("stream", "*"), ("domain_rules", "true")]))
     }
 
     /// Whether the node can copy an address export's rows to this stream; nothing is imported.
     ///
-    /// - Returns: false unless it is a marketing stream; nil for a node before release 0.5.0.
-    package func copiesRows(to stream: String) throws(ClientError) -> Bool? {
+    /// - Returns: false unless it is a marketing stream.
+    package func copiesRows(to stream: String) throws(ClientError) -> Bool {
         let scope: [(StaticString, String)] = [("stream", stream), ("copy_to_stream", "true")]
-        return try ask(request(PieceBody.addresses(), scope))["copy_to_stream"]?.bool
+        return try ask(request(PieceBody.addresses(), scope))["copy_to_stream"]?.bool == true
     }
 
     /// Whether an unsubscribe from this whole stream stops marketing mail instead.
@@ -230,7 +218,6 @@ extension QuellClient {
     ) throws(ClientError) {
         var query: [(StaticString, String)] = allowsStale ? [("allow_stale", "true")] : []
         if matchesAll { query.append(("match", "all")) }
-        // First, because earlier releases read only the first value, and must refuse this one.
         if includesAddresses { query.append(("include", "addresses")) }
         if includesExceptions { query.append(("include", "exceptions")) }
         let answer = try exchange(Request(.get, "/v1/export", query: query), streaming: take)

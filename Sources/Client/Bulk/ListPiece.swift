@@ -1,4 +1,4 @@
-// Some rows of a list in a form that every node understands, also one of the release before.
+// Some rows of a list in the form in which they are sent to a node.
 //
 //     addresses   address,reason,created_at,until,ref one row a person; where nothing but addresses
 //                                                     is known, that column alone, which a node
@@ -10,9 +10,7 @@
 //                 their own spellings
 //     exported    NDJSON, as `quell export` writes it: digests, each with its stream and topic
 //
-// A row is counted by its first reading alone; the second ones travel apart, so that a node which
-// knows nothing of spellings counts them apart as well. Nodes of the release before leave `until`
-// out, and refuse what is exported by line.
+// A row is counted by its first reading alone; the second ones are sent and counted separately.
 
 internal import Lists
 internal import Suppression

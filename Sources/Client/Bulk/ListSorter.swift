@@ -42,7 +42,7 @@ extension ListPiece {
 }
 
 extension QuellClient {
-    /// The bucket of each plain row of a piece; nil where the node cannot say, as one of 0.1.0.
+    /// The bucket of each plain row of a piece; nil if there is none, or the node refuses.
     public func importOrder(_ piece: ListPiece) throws(ClientError) -> [UInt8]? {
         var request = Request(.post, "/v1/import/order")
         var body: [UInt8] = []

@@ -55,18 +55,19 @@ public struct ListSummary: Equatable, Sendable {
         }
     }
 
-    /// One line: how the list is written, and what is read from which column.
-    public var words: String {
+    /// How the list is written, and what is read from which column, with `joint` between the two.
+    public func words(joint: String = "; ") -> String {
         guard let format else { return "an empty list" }
         var parts = [(isCompressed ? "compressed " : "") + format, encoding]
         if let separator { parts.append("separated by \(separator)") }
         if let headerLine {
-            parts.append("columns named in line \(headerLine)")
+            parts.append("header in line \(headerLine)")
         } else if format == "CSV" {
-            parts.append("no line that names columns")
+            parts.append("no header")
         }
-        let read = columns.map { "\($0.meaning) from \($0.words)" }
-        return parts.joined(separator: ", ") + (read.isEmpty ? "" : "; ")
+        let names: [String: String] = ["created_at": "date", "until": "expiry"]
+        let read = columns.map { "\(names[$0.meaning] ?? $0.meaning) from \($0.words)" }
+        return parts.joined(separator: ", ") + (read.isEmpty ? "" : joint)
             + read.joined(separator: ", ")
     }
 }

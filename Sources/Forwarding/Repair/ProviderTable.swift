@@ -103,7 +103,7 @@ extension MailService {
 struct EntryScopes {
     let stream: String
     let topic: String
-    /// Nil if the node is too old to tell, or was not asked; `essential` only for a whole stream.
+    /// Nil if no node was asked; `essential` only for a whole stream.
     private(set) var kind: StreamKind?
 
     var isMarketing: Bool? { kind.map { $0 == .marketing } }
@@ -113,12 +113,11 @@ struct EntryScopes {
 
     /// Asks a node for the stream's class.
     mutating func readClass(with client: QuellClient) throws(ClientError) {
-        kind = try client.copiesRows(to: stream).map { $0 ? .marketing : .transactional }
+        kind = try client.copiesRows(to: stream) ? .marketing : .transactional
         guard kind == .transactional, topic == "*" else { return }
         if try client.isEssential(stream: stream) { kind = .essential }
     }
 
-    /// The scope is decided here and not by the node, because older nodes cannot take a guess.
     func names(_ extent: Extent) -> (stream: String, topic: String) {
         switch extent {
         case .scope: (stream, topic)

@@ -39,11 +39,11 @@ struct QuellList {
         _ = try histories(of: ["a@example.com"])
         var known: EntryScopes = scopes
         do throws(Failure) {
-            let place: ImportPlace? = try call { client throws(ClientError) in
+            let place: ImportPlace = try call { client throws(ClientError) in
                 try known.readClass(with: client)
                 return try client.importPlace(stream: scope.stream, topic: scope.topic).place
             }
-            (scopes, pepper) = (known, place?.pepper ?? "")
+            (scopes, pepper) = (known, place.pepper)
         } catch {
             guard isDryRun, error.code == .notPermitted else { throw error }
         }

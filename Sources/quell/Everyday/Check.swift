@@ -5,6 +5,7 @@ import BulkLists
 import Client
 import CommandSupport
 import Foundation
+import Wire
 
 struct Check: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -247,33 +248,29 @@ struct Check: ParsableCommand {
         _ stalenessMillis: Int64?,
         _ node: String?
     ) -> String {
-        let results = zip(batch, results).map { address, result -> String in
-            var members: [(String, JSONText.Value)] = [
-                ("address", .text(address)), ("decision", .text(result.word)),
+        let results = zip(batch, results).map { address, result -> JSONValue in
+            var members: [(String, JSONValue)] = [
+                ("address", .string(address)), ("decision", .string(result.word)),
                 ("reason", .maybe(result.reason)), ("since", .maybe(result.since)),
             ]
-            if let notBefore = result.notBefore { members.append(("not_before", .text(notBefore))) }
-            if let rule = (explain ? result.rule : result.shownRule) {
-                members += [("rule", .text(rule)), ("rule_reason", .maybe(result.ruleReason))]
+            if let notBefore = result.notBefore {
+                members.append(("not_before", .string(notBefore)))
             }
-            return JSONText.object(members)
+            if let rule = result.rule {
+                members += [("rule", .string(rule)), ("rule_reason", .maybe(result.ruleReason))]
+            }
+            return JSONValue(members: members)
         }
-        return JSONText.object([
-            ("results", .list(results)), ("staleness_ms", .number(stalenessMillis)),
+        return JSONValue(members: [
+            ("results", .array(results)), ("staleness_ms", .count(stalenessMillis)),
             ("node", .maybe(node)),
-        ])
+        ]).text
     }
 }
 
 extension CheckResult {
-    /// The rule to print.
-    ///
-    /// Piped output stays as it was for what earlier releases could deploy: the one function
-    /// `check`, without reasons of its own.
+    /// The rule in a piped row, which omits the rule `check` unless it declared the reason.
     fileprivate var shownRule: String? {
-        guard rule == "check", [nil, "frequency_cap", "rule_failed"].contains(ruleReason) else {
-            return rule
-        }
-        return Terminal.isInteractive ? rule : nil
+        rule == "check" && [nil, "frequency_cap", "rule_failed"].contains(ruleReason) ? nil : rule
     }
 }

@@ -41,11 +41,8 @@ struct ImportUndoByID {
         let done: UndoneImport = try doors.call(limits: limits) { client throws(ClientError) in
             try client.undoImport(id: id)
         }
-        let removed: String = Terminal.words(
-            Terminal.count(done.removed, "suppression") + " removed",
-            piped: "\(done.removed) lifted"
-        )
-        let kept: String = Terminal.outputCount(done.kept, "stays", "stay")
+        let removed: String = Terminal.count(done.removed, "suppression") + " removed"
+        let kept: String = Terminal.count(done.kept, "stays", "stay")
         let summary: String = "\(removed), \(kept) suppressed by another import or source"
         print(command.json ? done.json : summary)
         if done.damaged > 0 {
