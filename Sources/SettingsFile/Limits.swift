@@ -10,6 +10,4 @@ enum Limits {
     static let depthCount: Int = 16
     /// Characters of a value that a diff shows; a logo has 14,000.
     static let shownCharacters: Int = 100
-    /// Bytes of a key that is written without `?`; YAML allows 1,024 characters.
-    static let simpleKeyBytes: Int = 128
 }

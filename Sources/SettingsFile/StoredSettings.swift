@@ -71,10 +71,10 @@ package struct StoredSettings {
             throw Failure(.usage, "unknown tenant \(only); `quell tenant list` shows them")
         }
         var unknown: [String] = []
-        let root: [JSONMember] = [StoredItem.exported(tenants, .tenant, below: [], &unknown)]
-        let text: String =
-            asJSON ? JSONValue.object(root).text : YAMLText.lines(of: root).joined(separator: "\n")
-        return (text, unknown)
+        let root: JSONValue = .object([StoredItem.exported(tenants, .tenant, below: [], &unknown)])
+        do { return (try asJSON ? root.text : YAMLText.text(of: root), unknown) } catch {
+            throw Failure(.configuration, "cannot write the settings as YAML: \(error)")
+        }
     }
 }
 

@@ -1,47 +1,32 @@
 // Writes settings as block YAML, one value on each line, so that a diff of two exports is short.
-//
-// Text is quoted as in JSON unless every YAML 1.1 and 1.2 reader takes it for the same text.
 
-import CommandSupport
 import Wire
+import Yams
 
 enum YAMLText {
-    /// The lines of a map.
-    static func lines(of members: [JSONMember], indent: String = "") -> [String] {
-        members.flatMap { member -> [String] in
-            let key: String = scalar(.string(member.name))
-            let head: String =
-                key.utf8.count > Limits.simpleKeyBytes
-                ? "\(indent)? \(key)\n\(indent):" : "\(indent)\(key):"
-            switch member.value {
-            case .object(let inner) where !inner.isEmpty:
-                return [head] + lines(of: inner, indent: indent + "  ")
-            case .array(let items) where !items.isEmpty:
-                return [head] + items.map { "\(indent)  - \(scalar($0))" }
-            default: return ["\(head) \(scalar(member.value))"]
-            }
-        }
+    /// The text of a value, without a final line feed.
+    static func text(of value: JSONValue) throws -> String {
+        String(try Yams.serialize(node: node(value), width: -1, allowUnicode: true).dropLast())
     }
 
     /// A value on one line.
     static func scalar(_ value: JSONValue) -> String {
-        guard case .string(let text) = value else { return value.text }
-        if isPlain(text) { return text }
-        // JSON allows these three characters as they are, and YAML does not.
-        let escapes: [UInt32: String] = [0xFEFF: "\\ufeff", 0xFFFE: "\\ufffe", 0xFFFF: "\\uffff"]
-        return JSONText.quoted(text).unicodeScalars.map { escapes[$0.value] ?? String($0) }.joined()
+        guard value.string != nil, let text = try? text(of: value) else { return value.text }
+        return String(text.prefix { $0 != "\n" })
     }
 
-    private static func isPlain(_ text: String) -> Bool {
-        guard let first = text.first, let last = text.last, last != " ", last != ":" else {
-            return false
+    private static func node(_ value: JSONValue) -> Yams.Node {
+        switch value {
+        case .object(let members):
+            return Yams.Node(members.map { (node(.string($0.name)), node($0.value)) })
+        case .array(let items): return Yams.Node(items.map(node))
+        case .string(let text):
+            // Only double quotes allow the escapes that `Terminal.write` adds.
+            let isPlain: Bool =
+                text.utf8.allSatisfy { (0x20...0x7E).contains($0) && $0 != UInt8(ascii: "#") }
+                && text.represented().style == .any
+            return Yams.Node(text, Tag(.str), isPlain ? .any : .doubleQuoted)
+        default: return Yams.Node(value.text)
         }
-        let isDays: Bool = last == "d" && text.dropLast().allSatisfy { $0.isASCII && $0.isNumber }
-        let special: [String] = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"]
-        return (first.isLetter || isDays) && !special.contains(text.lowercased())
-            && !zip(text, text.dropFirst()).contains { $0 == ":" && $1 == " " }
-            && text.allSatisfy {
-                $0.isASCII && ($0.isLetter || $0.isNumber || " ._-/@:".contains($0))
-            }
     }
 }

@@ -156,7 +156,8 @@ def test_a_terminal_is_asked(one, tmp_path):
 
 def test_any_text_survives_an_export(one, tmp_path):
     """Also in the encodings that editors write, and with anchors."""
-    texts = ["no", "null", "1e3", "a: b", " #x ", "-", "'\"\\", "\x1b[2J\n\x85\u202e\ufeff", "é😀"]
+    texts = ["no", "null", "1e3", "a: b", " #x ", "-", "'\"\\", "\x1b[2J\n\x85\u202e\ufeff", "é😀",
+             "#7a1f5c", "a\u200fb", "<<", "~", "a\nb", "2024-01-01"]
     words = {"no": {text: text for text in texts} | {"k" * 1100: "long"}}
     tenant = {"pages": {"name": "true", "words": words},
               "streams": {"2024": {"class": "marketing"}}}
