@@ -5,7 +5,7 @@
 // nil.
 
 public import Suppression
-internal import Wire
+package import Wire
 
 /// May one message be sent?
 public struct CheckResult: Equatable, Sendable {
@@ -271,14 +271,15 @@ public struct NodeStatus: Sendable {
     public let joining: JoinStatus?
     /// The others, as it sees them.
     public let peers: [PeerStatus]
-    /// The problems that it sees in the cluster; nil before release 0.4.0.
-    package let findings: [HealthRow]?
+    /// The problems that it sees in the cluster.
+    package let findings: [HealthRow]
     /// Facts about the cluster that are no problems.
     package let notes: [HealthRow]
     /// How many more voters may fail; nil if the node cannot tell.
     package let toleratedFailures: Int64?
     /// The node's answer as one line of JSON.
-    public let json: String
+    public var json: String { value.text }
+    package let value: JSONValue
 
     init?(_ json: JSONValue) {
         guard let name = json["name"]?.string, let isReady = json["ready"]?.bool,
@@ -287,10 +288,8 @@ public struct NodeStatus: Sendable {
         else { return nil }
         self.name = name
         self.isReady = isReady
-        let why: String? = json["why"]?.string
-        self.why = why
-        let sent: ErrorCode? = json["why_code"]?.string.flatMap { ErrorCode(rawValue: $0) }
-        needsRecovery = (sent ?? NodeTexts.code(unreadyBecause: why ?? "")) == .needsRecovery
+        why = json["why"]?.string
+        needsRecovery = json["why_code"]?.string == ErrorCode.needsRecovery.rawValue
         isCache = json["holds"]?.string == "cache"
         isEvicted = json["evicted"]?.bool ?? false
         self.isLeaseValid = isLeaseValid
@@ -303,10 +302,10 @@ public struct NodeStatus: Sendable {
         owed = json["owed"]?.integer
         probationsCount = json["probations"]?.integer ?? 0
         joining = JoinStatus(json["joining"])
-        findings = json["findings"]?.array?.map(HealthRow.init)
+        findings = json["findings"]?.array?.map(HealthRow.init) ?? []
         notes = json["notes"]?.array?.map(HealthRow.init) ?? []
         toleratedFailures = json["tolerated_failures"]?.integer
         peers = (json["peers"]?.array ?? []).compactMap(PeerStatus.init)
-        self.json = json.text
+        value = json
     }
 }

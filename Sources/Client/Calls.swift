@@ -65,14 +65,9 @@ extension QuellClient {
         _ members: (inout JSONWriter) -> Void
     ) throws(ClientError) {
         let json = try ask(Request(post: "/v1/check", members))
-        guard let results = json["results"]?.array, results.count == addresses.count else {
-            throw unexpected("result for each address")
-        }
-        for (result, address) in zip(results, addresses) {
-            // An older node does not repeat it.
-            guard let named = result["address"]?.string else { continue }
-            guard named == address else { throw unexpected("result for each address, in order") }
-        }
+        guard let results = json["results"]?.array,
+            results.map({ $0["address"]?.string }) == Array(addresses)
+        else { throw unexpected("result for each address, in order") }
         answer.results += results.map(CheckResult.init)
         answer.node = json["node"]?.string
         // Of several batches the stalest speaks for all.

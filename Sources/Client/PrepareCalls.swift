@@ -52,12 +52,7 @@ extension QuellClient {
             if let refs { json.refs(refs) }
             attributes.write(into: &json)
         }
-        let json: JSONValue
-        do throws(ClientError) { json = try ask(request) } catch {
-            // During an upgrade, another node may have the route.
-            guard code(of: error) == .unknownPath else { throw error }
-            throw .unreachable("\(authority): has no /v1/prepare; it needs Quell 0.3.0")
-        }
+        let json: JSONValue = try ask(request)
         guard let rows = json["results"]?.array, rows.map({ $0["address"]?.string }) == addresses
         else { throw unexpected("result for each address, in order") }
         let isTransactional: Bool = json["class"]?.string == "transactional"

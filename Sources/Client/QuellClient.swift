@@ -79,11 +79,10 @@ public final class QuellClient {
         let answer = try exchange(Request(.get, path))
         if answer.status == 200 { return nil }
         let why = String(decoding: answer.body.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
-        let sent: ErrorCode? = ErrorCode(rawValue: String(decoding: answer.code, as: UTF8.self))
-        return (why, sent ?? NodeTexts.code(unreadyBecause: why))
+        return (why, ErrorCode(rawValue: String(decoding: answer.code, as: UTF8.self)))
     }
 
-    /// The code of the error that this client's last call threw, also from a node before 0.6.0.
+    /// The code of the error that this client's last call threw.
     package func code(of error: ClientError) -> ErrorCode? {
         lastRefusal?.error == error ? lastRefusal?.code : nil
     }
@@ -259,8 +258,7 @@ extension QuellClient {
         do { problem = try json(answer) } catch { problem = .null }
         let title = oneLine(problem["title"]?.string ?? "")
         let said: String = problem["detail"]?.string ?? ""
-        let sent: ErrorCode? = problem["code"]?.string.flatMap { ErrorCode(rawValue: $0) }
-        let code: ErrorCode? = sent ?? NodeTexts.code(status: answer.status, detail: said)
+        let code: ErrorCode? = problem["code"]?.string.flatMap { ErrorCode(rawValue: $0) }
         let detail = oneLine(request?.naming(in: said, code: code) ?? said)
         switch answer.status {
         case 401, 403:

@@ -14,7 +14,7 @@ private final class ClusterIDs: Sendable {
 extension Endpoints {
     /// Throws if two nodes report different cluster IDs.
     ///
-    /// A node is left out if it is down or stalled, is still empty, or runs a release before 0.4.0.
+    /// A node is left out if it is down or stalled, or is still empty.
     package func requireOneCluster() throws(Failure) {
         guard addresses.count > 1 else { return }
         let ids: ClusterIDs = ClusterIDs()

@@ -23,7 +23,9 @@ package enum Terminal {
     /// Standard error is a terminal, so a person reads notes even if the output is redirected.
     package static let showsNotes: Bool = isatty(STDERR_FILENO) == 1
 
-    /// `text` at a terminal; in a pipe, the released wording that scripts may read.
+    /// A row or cell: `text` at a terminal, and in a pipe the form that scripts read.
+    ///
+    /// A sentence has one wording.
     package static func words(_ text: String, piped: String) -> String {
         isInteractive ? text : piped
     }
@@ -37,15 +39,6 @@ package enum Terminal {
         _ plural: String? = nil
     ) -> String {
         "\(number) \(number == 1 ? noun : plural ?? noun + "s")"
-    }
-
-    /// `count` for a released line of standard output, where a pipe always gets the plural.
-    package static func outputCount(
-        _ number: some BinaryInteger,
-        _ noun: String,
-        _ plural: String? = nil
-    ) -> String {
-        words(count(number, noun, plural), piped: "\(number) \(plural ?? noun + "s")")
     }
 
     /// Prints a line to standard error, unless this process has done so before.

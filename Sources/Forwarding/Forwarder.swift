@@ -7,6 +7,7 @@ import Client
 import Cluster
 package import CommandSupport
 import Foundation
+import Wire
 
 /// Carries changes from the nodes to one destination.
 package final class Forwarder {
@@ -306,10 +307,10 @@ package final class Forwarder {
         guard isJSON else { return }
         let cursor = String(place.prefix { $0 != "/" })
         Terminal.write(
-            JSONText.object([
-                ("event", .text(event)), ("marks", .count(count)), ("cursor", .text(cursor)),
+            JSONValue(members: [
+                ("event", .string(event)), ("marks", .count(count)), ("cursor", .string(cursor)),
                 ("error", .maybe(cause)),
-            ])
+            ]).text
         )
         fflush(nil)
     }

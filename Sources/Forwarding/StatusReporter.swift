@@ -9,7 +9,7 @@ import Wire
 
 /// Reports each change of the status, and otherwise at a fixed interval.
 struct StatusReporter {
-    /// Seconds between attempts that fail, such as before an upgrade is finalized.
+    /// Seconds between attempts that fail.
     private static let retrySeconds: TimeInterval = 10
 
     let id: UInt32
@@ -42,23 +42,12 @@ struct StatusReporter {
         guard Date() >= next || stored != nil && stored != status else { return }
         (stored, next) = (nil, Date() + Self.retrySeconds)
         do {
-            let isStored: Bool = try nodes.call { client throws(ClientError) in
-                do throws(ClientError) { return try send(status, with: client) } catch {
-                    // A node before release 0.5.0 refuses the field `undelivered`.
-                    guard status.undeliveredCount > 0, case .refused(400, _, _) = error else {
-                        throw error
-                    }
-                    return try send(status.withUndeliveredAsLag, with: client)
-                }
-            }
-            guard isStored else { return }
+            try nodes.call { client throws(ClientError) in try send(status, with: client) }
             (stored, next) = (status, Date() + TimeInterval(ForwarderStatus.intervalSeconds))
         } catch { note("quell: cannot announce this forwarder yet: \(error)") }
     }
 
-    private func send(_ status: ForwarderStatus, with client: QuellClient) throws(ClientError)
-        -> Bool
-    {
+    private func send(_ status: ForwarderStatus, with client: QuellClient) throws(ClientError) {
         try client.announceForwarder { json in
             json.field("service", service.kind.rawValue)
             json.field("stream", scope.stream)
@@ -70,9 +59,7 @@ struct StatusReporter {
             json.field("overdue", status.isOverdue)
             json.field("conflicts", Int(status.conflictsCount))
             json.field("waiting", Int(status.waitingCount))
-            if status.undeliveredCount > 0 {
-                json.field("undelivered", Int(status.undeliveredCount))
-            }
+            json.field("undelivered", Int(status.undeliveredCount))
         }
     }
 }

@@ -1,26 +1,11 @@
 // Sends the requests of a plan to the node from which its settings were read.
 
 package import Client
-import Cluster
 package import CommandSupport
 import NodeCatalog
 import Wire
 
 extension SettingsPlan {
-    /// Throws if the cluster would refuse a step until its upgrade is finalized.
-    package func requireSupport(of client: QuellClient) throws(Failure) {
-        var confirmed: UInt16 = 0
-        for step in steps {
-            guard case .set(let group, _) = step.work, let format = group.feature?.firstFormat,
-                format > confirmed
-            else { continue }
-            do throws(ClientError) {
-                try client.require(format: format, for: "`\(step.differences[0].subject)`")
-            } catch { throw Failure(error) }
-            confirmed = format
-        }
-    }
-
     /// Makes the changes in order, and stops at the first that fails.
     package func apply(to client: QuellClient) throws(Failure) {
         let total: Int = lines.count

@@ -4,33 +4,24 @@
 // the new one would allow every recipient who left the old one.
 
 package import Client
-import Cluster
 package import CommandSupport
 
-extension QuellClient {
-    /// Whether a tenant, stream or topic that is deleted now can be added again.
-    package func canRestoreDeletions() throws(ClientError) -> Bool {
-        try has(format: Feature.restoring.firstFormat)
-    }
-}
-
 extension SettingsPlan {
-    /// Asks the node how many opt-outs each deletion affects, and whether it can be undone.
+    /// Asks the node how many opt-outs each deletion affects.
     package mutating func measureDeletions(with client: QuellClient) throws(Failure) {
         guard !deletions.isEmpty else { return }
         do throws(ClientError) {
-            let isPermanent: Bool = try !client.canRestoreDeletions()
             let byTenant = Dictionary(grouping: deletions.indices) { deletions[$0].names[0] }
             for (tenant, places) in byTenant {
-                let totals: [OptOutTotal]? = try client.optOutTotals(of: tenant)
+                let totals: [OptOutTotal] = try client.optOutTotals(of: tenant)
                 for at in places {
                     let names: [String] = deletions[at].names
-                    deletions[at].differences[0].optOutsCount = totals?
+                    deletions[at].differences[0].optOutsCount =
+                        totals
                         .filter { $0.names.starts(with: names) }.map(\.count).reduce(0, +)
                     let stream: [String] = names.count == 3 ? [names[0], names[1], "*"] : []
                     deletions[at].differences[0].streamOptOutsCount =
-                        totals?.filter { $0.names == stream }.map(\.count).reduce(0, +) ?? 0
-                    if isPermanent { deletions[at].differences[0].warning = "permanent" }
+                        totals.filter { $0.names == stream }.map(\.count).reduce(0, +)
                 }
             }
         } catch { throw Failure(error) }

@@ -28,7 +28,6 @@ struct SettingGroup: Sendable {
     }
 
     var route: String { setting?.path.description ?? "/v1/domain-rules" }
-    var feature: Feature? { setting == nil ? Feature.domainRules : setting?.feature }
     var form: SettingFileForm { setting?.file ?? .domainRules }
 
     /// The fields of a POST with these settings.

@@ -6,7 +6,7 @@
 package import CommandSupport
 import NodeAPI
 import NodeCatalog
-import Wire
+package import Wire
 
 /// One line of the diff.
 struct Difference {
@@ -22,7 +22,7 @@ struct Difference {
     var old: JSONValue = .null
     var new: JSONValue = .null
     var warning: String?
-    /// The active suppressions of an item that is deleted; nil if the node cannot count them.
+    /// The active suppressions of an item that is deleted.
     var optOutsCount: Int64?
     /// For a deleted topic, the opt-outs from its whole stream, which do not follow it to another.
     var streamOptOutsCount: Int64 = 0
@@ -52,20 +52,17 @@ struct Difference {
 
     /// Such as `100 opt-outs`; nil unless it is a deletion.
     var optOutsText: String? {
-        guard action == .delete else { return nil }
-        return optOutsCount.map { $0 == 1 ? "1 opt-out" : "\($0) opt-outs" }
-            ?? "opt-outs not counted by this release"
+        optOutsCount.map { $0 == 1 ? "1 opt-out" : "\($0) opt-outs" }
     }
 
-    var json: String {
-        func text(_ text: String?) -> JSONValue { text.map(JSONValue.string) ?? .null }
-        let members: [(String, JSONValue)] = [
-            ("action", .string(action.rawValue)), ("tenant", text(names.first)),
-            ("stream", text(names.dropFirst().first)), ("topic", text(names.dropFirst(2).first)),
-            ("setting", text(setting)), ("old", old), ("new", new), ("warning", text(warning)),
-            ("opt_outs", optOutsCount.map { .integer($0) } ?? .null),
-        ]
-        return JSONValue.object(members.map { JSONMember(name: $0, value: $1) }).text
+    var json: JSONValue {
+        JSONValue(members: [
+            ("action", .string(action.rawValue)), ("tenant", .maybe(names.first)),
+            ("stream", .maybe(names.dropFirst().first)),
+            ("topic", .maybe(names.dropFirst(2).first)),
+            ("setting", .maybe(setting)), ("old", old), ("new", new), ("warning", .maybe(warning)),
+            ("opt_outs", .count(optOutsCount)),
+        ])
     }
 }
 
@@ -98,7 +95,7 @@ package struct SettingsPlan {
     /// The diff.
     package var lines: [String] { steps.flatMap(\.differences).map(\.line) }
     /// The same as JSON objects.
-    package var json: [String] { steps.flatMap(\.differences).map(\.json) }
+    package var json: [JSONValue] { steps.flatMap(\.differences).map(\.json) }
     /// Tenants, streams and topics that will be deleted.
     package var deleted: [String] { deletions.flatMap(\.differences).map(\.subject) }
     /// Deleted tenants that come back, and with them their API keys.
@@ -106,8 +103,6 @@ package struct SettingsPlan {
         changes.flatMap(\.differences).filter { $0.action == .restore && $0.names.count == 1 }
             .map(\.subject)
     }
-    /// Whether those deletions cannot be undone.
-    package var deletesPermanently: Bool { deletions.contains { $0.differences[0].warning != nil } }
     /// Retention periods that become shorter, and so delete history permanently.
     package var shortened: [String] { warned(isPermanent: false) }
     /// Settings that will be turned on, and cannot be turned off again.

@@ -56,7 +56,7 @@ package struct StoredSettings {
         }
         // The list omits purged tenants, whose names cannot be added again.
         for name in Set(byName.keys).subtracting(tenants.map(\.name))
-        where try client.purgeProgress(of: name)?.isPurged == true {
+        where try client.purgeProgress(of: name).isPurged {
             tenants.append(StoredItem(name: name, isDeleted: true))
         }
         self.tenants = tenants.sorted { $0.name < $1.name }
@@ -164,9 +164,7 @@ extension SettingGroup {
         _ client: QuellClient,
         orDeleted: Bool = false
     ) throws(ClientError) -> [JSONMember] {
-        guard let json = try client.settings(at: route, of: names, orDeleted: orDeleted) else {
-            return []
-        }
+        let json: JSONValue = try client.settings(at: route, of: names, orDeleted: orDeleted)
         guard let members = (form.member.map { json[$0] } ?? json)?.canonical.members else {
             throw .malformedAnswer("\(route) did not return settings; is it a Quell node?")
         }

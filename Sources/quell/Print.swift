@@ -10,5 +10,5 @@ func print(_ items: Any..., separator: String = " ", terminator: String = "\n") 
     Terminal.write(items.map { "\($0)" }.joined(separator: separator), terminator: terminator)
 }
 
-/// Prints `text` at a terminal, and in a pipe the released wording that scripts may read.
+/// Prints a row: `text` at a terminal, and its tab-separated form in a pipe.
 func print(_ text: String, piped: String) { Terminal.write(Terminal.words(text, piped: piped)) }

@@ -5,7 +5,7 @@ import Client
 import Suppression
 import Testing
 
-private let allow = #"{"results":[{"decision":"allow","reason":null,"since":null}],"node":"n1"}"#
+private let allow = #"{"results":[{"address":"a@b.c","decision":"allow"}],"node":"n1"}"#
 
 /// What one address gets when each connection ends with these lines.
 private func decisions(_ lines: Line...) throws -> [Decision] {
@@ -32,10 +32,11 @@ private func decisions(_ lines: Line...) throws -> [Decision] {
         arguments: [
             .hangUp, .last("garbage\r\n\r\n"), .last(String(answer(allow).dropLast(3))),
             .last(answer("{}")), .last(answer(#"{"results":[]}"#)), .last(answer("not json")),
-            .last(answer(#"{"results":[{"decision":"ALLOW"}]}"#)),
-            .last(answer(#"{"results":[{"decision":["allow"]}]}"#)),
-            .last(answer(#"{"results":[{"decision":"deny","decision":"allow"}]}"#)),
-            .last(answer(#"{"results":[{"decision":"allow"},{"decision":"allow"}]}"#)),
+            .last(answer(#"{"results":[{"address":"a@b.c","decision":"ALLOW"}]}"#)),
+            .last(answer(#"{"results":[{"address":"a@b.c","decision":["allow"]}]}"#)),
+            .last(answer(allow.replacing(#""decision""#, with: #""decision":"deny","decision""#))),
+            .last(answer(#"{"results":[{"address":"a@b.c","decision":"allow"},{}]}"#)),
+            .last(answer(#"{"results":[{"decision":"allow"}]}"#)),
             .last(answer(allow, status: "503 Service Unavailable")),
             .last(answer(allow, status: "302 Found")),
         ] as [Line]

@@ -4,7 +4,9 @@ import Client
 import Suppression
 import Testing
 
-private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":7,"node":"n1"}"#)
+private let allowed = answer(
+    #"{"results":[{"address":"a@b.c","decision":"allow"}],"staleness_ms":7,"node":"n1"}"#
+)
 private let stored = answer(#"{"id":"i1","durability":"quorum"}"#)
 
 private func check(_ client: QuellClient) -> Decision? {
@@ -65,11 +67,11 @@ struct ConnectionTests {
     @Test("`Connection: close` is obeyed")
     func asksToClose() throws {
         let closing = answer(
-            #"{"results":[{"decision":"allow"}]}"#,
+            #"{"results":[{"address":"a@b.c","decision":"allow"}]}"#,
             fields: "Connection: close\r\n"
         )
         // A second request on the first connection would be answered with a deny.
-        let denied = answer(#"{"results":[{"decision":"deny"}]}"#)
+        let denied = answer(#"{"results":[{"address":"a@b.c","decision":"deny"}]}"#)
         let node = try Conversations([[.say(closing), .say(denied)], [.say(allowed)]])
         defer { node.end() }
         let client = try node.client()
@@ -79,7 +81,7 @@ struct ConnectionTests {
 
     @Test("bytes behind an answer never answer the next call")
     func trailingBytes() throws {
-        let denied = answer(#"{"results":[{"decision":"deny"}]}"#)
+        let denied = answer(#"{"results":[{"address":"a@b.c","decision":"deny"}]}"#)
         let node = try Conversations([[.say(denied + allowed)], [.say(denied)]])
         defer { node.end() }
         let client = try node.client()
@@ -211,7 +213,7 @@ struct ConnectionTests {
 
     @Test("past 10,000 addresses the rest is asked for too; what fails is unknown, in its place")
     func batches() throws {
-        let one = #"{"decision":"allow"}"#
+        let one = #"{"address":"a@b.c","decision":"allow"}"#
         let many = Array(repeating: one, count: 10_000).joined(separator: ",")
         let first = answer("{\"results\":[\(many)]}")
         let node = try Conversations([

@@ -136,14 +136,13 @@ private func withNodes(
         }
     }
 
-    @Test("an allow without a link, one for another address and an old node are passed over")
+    @Test("an allow without a link, and one for another address, are passed over")
     func brokenNodes() throws {
         let bare: String = #"{"address":"bob@x.org","decision":"allow"}"#
-        let old: Line = refusal("404 Not Found", "No such path on the public listener")
-        try withNodes(results(bare), results(ann), old) { quell, _ in
+        try withNodes(results(bare), results(ann)) { quell, _ in
             let made: [Prepared] = try quell.prepare(["bob@x.org"], stream: "s")
             #expect(made.map(\.answer.next) == [.keep(until: nil)])
-            #expect(made[0].answer.cause.contains("needs Quell 0.3.0"))
+            #expect(made[0].answer.cause.contains("the answer holds no"))
         }
     }
 

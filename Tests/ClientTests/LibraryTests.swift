@@ -4,7 +4,9 @@ import Foundation
 import QuellClient
 import Testing
 
-private let allowed = answer(#"{"results":[{"decision":"allow"}],"staleness_ms":7,"node":"n1"}"#)
+private let allowed = answer(
+    #"{"results":[{"address":"a@b.c","decision":"allow"}],"staleness_ms":7,"node":"n1"}"#
+)
 
 @Suite struct LibraryTests {
     private func quell(_ nodes: Conversations..., deadline: Duration = .seconds(5)) throws -> Quell

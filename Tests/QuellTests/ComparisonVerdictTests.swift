@@ -244,7 +244,7 @@ struct ComparisonVerdictTests {
         Row("a node that stopped", hook, node: "stopped", "promoted"),
         Row("a node that was lost before", hook, node: "unreachable", "promoted"),
         Row(
-            "an earlier release",
+            "a node that sends no counts",
             hook,
             node: "silent",
             accept: "nodes",

@@ -4,6 +4,7 @@ import ArgumentParser
 import Client
 import CommandSupport
 import Testing
+import Wire
 
 @testable import Forwarding
 @testable import quell
@@ -101,13 +102,13 @@ struct VerbTests {
         #expect(Webhook.id(of: first, place: "1-2") != Webhook.id(of: second, place: "1-2"))
     }
 
-    @Test("lines of JSON are JSON whatever the words in them")
+    @Test("a line of JSON keeps the order of its members")
     func json() {
-        let line = JSONText.object([
-            ("a", .text("\"\\\n\u{1f}é")), ("b", .maybe(nil)), ("c", .number(-1)),
-            ("d", .flag(true)),
-            ("e", .list(["{}", "1"])),
-        ])
-        #expect(line == #"{"a":"\"\\\u000a\u001fé","b":null,"c":-1,"d":true,"e":[{},1]}"#)
+        let line = JSONValue(members: [
+            ("z", .string("\"\\\n\u{1f}é")), ("b", .maybe(nil)), ("c", .count(-1)),
+            ("d", .bool(true)),
+            ("e", .texts(["{}"])),
+        ]).text
+        #expect(line == #"{"z":"\"\\\n\u001fé","b":null,"c":-1,"d":true,"e":["{}"]}"#)
     }
 }

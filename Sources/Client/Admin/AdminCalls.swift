@@ -167,14 +167,7 @@ extension QuellClient {
         }
         request.isRepeatable = false
         let json: JSONValue = try ask(request)
-        guard let key = json["key"]?.string else {
-            throw .refused(
-                status: 409,
-                title: "Conflict",
-                detail: "This node's release has no starter, so it added no streams and no key to "
-                    + "the tenant. Upgrade the node, and run the command again."
-            )
-        }
+        guard let key = json["key"]?.string else { throw unexpected("key") }
         return MintedKey(key: key, json: json.text)
     }
 
@@ -195,15 +188,6 @@ extension QuellClient {
 
     /// Deletes a tenant, and has every node erase its recipients' data.
     public func eraseTenant(_ name: String) throws(ClientError) -> Changed {
-        // A node of an earlier release would ignore the parameter and report success.
-        let known: [JSONValue] = try ask(Request(.get, "/v1/tenants"))["tenants"]?.array ?? []
-        guard known.allSatisfy({ $0["erased"] != nil }) else {
-            throw .refused(
-                status: 409,
-                title: "Conflict",
-                detail: "This node's release cannot erase a tenant; upgrade the cluster first."
-            )
-        }
         let query: [(StaticString, String)] = [("tenant", name), ("erase", "true")]
         return try change(Request(.delete, "/v1/tenants", query: query))
     }
@@ -294,9 +278,6 @@ extension QuellClient {
         replaces: String? = nil,
         tenantOnly: Bool = false
     ) throws(ClientError) -> MintedKey {
-        // A node of an earlier release would ignore the limits and report success.
-        if expires != nil || rateLimit != nil { try requireKeyLimits() }
-        if tenantOnly { try require(format: 8, for: "tenant-only keys") }
         var request = Request(post: "/v1/keys") { json in
             json.field("tenant", tenant)
             json.field("name", name)
@@ -311,16 +292,6 @@ extension QuellClient {
         request.isRepeatable = false
         let json = try ask(request)
         guard let key = json["key"]?.string else { throw unexpected("key") }
-        if tenantOnly, json["tenant_only"]?.bool != true {
-            let isRevoked: Bool = (try? removeKey(tenant: tenant, name: name)) != nil
-            throw .refused(
-                status: 409,
-                title: "Conflict",
-                detail: "The node created the key without the tenant-only restriction. "
-                    + (isRevoked ? "The key is now revoked. " : "Revoke it with `quell key rm`. ")
-                    + "Upgrade all nodes, run `quell upgrade finalize`, and use another key name."
-            )
-        }
         return MintedKey(key: key, json: json.text)
     }
 

@@ -39,7 +39,6 @@ extension QuellClient {
         signature: String,
         role: (name: String, scopes: [String])? = nil
     ) throws(ClientError) -> KeyChange {
-        // On the first route, an older node would ignore the role and create a full admin.
         let path: String = role == nil ? "/v1/admin-keys" : "/v1/admin-keys/restricted"
         let request: Request = Request(post: path) { json in
             json.field("name", name)
@@ -52,7 +51,6 @@ extension QuellClient {
             json.strings("scopes", role.scopes[...])
         }
         guard let role else { return try changeKey(request) }
-        try require(format: 8, for: "admin keys with a role")
         let done: KeyChange = try changeKey(request)
         let reply: JSONValue = try json(Array(done.json.utf8))
         let scopes: [String] = reply["scopes"]?.array?.compactMap(\.string) ?? []

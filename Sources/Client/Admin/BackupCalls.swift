@@ -29,14 +29,6 @@ public struct SleepingKey: Sendable {
     }
 }
 
-/// A cluster that allows nobody, as far as its nodes know how.
-public struct HeldCluster: Sendable {
-    /// Nodes of an older release, which go on as before.
-    public let older: [String]
-    /// What was changed.
-    public let change: Changed
-}
-
 /// Voters that are missing, where they are too many for the others to go on.
 public struct LostVoters: Sendable {
     /// Their names.
@@ -84,7 +76,7 @@ public struct RecoveryState: Sendable {
     public let isStuck: Bool
     /// Nor because every node has lost records to corruption.
     public let isDamaged: Bool
-    /// Nil if all is trusted, and from a node of 0.4.0 or earlier.
+    /// Nil if all is trusted.
     package let distrust: DistrustReport?
     /// Nil while a majority of the voters is there.
     public let lost: LostVoters?
@@ -156,10 +148,8 @@ extension QuellClient {
     }
 
     /// Lets nobody be allowed, as after a restore.
-    public func holdAfterSnapshots() throws(ClientError) -> HeldCluster {
-        let json = try ask(Request(post: "/v1/recovery") { $0.field("action", "hold") })
-        let older = json["stop_first"]?.array?.compactMap(\.string) ?? []
-        return HeldCluster(older: older, change: Changed(json: json.text))
+    public func holdAfterSnapshots() throws(ClientError) -> Changed {
+        try change(Request(post: "/v1/recovery") { $0.field("action", "hold") })
     }
 
     /// Lets nodes allow again, whatever the backup lacked.

@@ -18,7 +18,7 @@ extension QuellClient {
         try sample(of: "quell_backup_age_seconds")
     }
 
-    /// The ID of the node's cluster; nil while it has none, and before release 0.4.0.
+    /// The ID of the node's cluster; nil while it has none.
     package func clusterID() throws(ClientError) -> String? {
         let id: [UInt8] = try exchange(Request(.get, "/readyz")).cluster
         return id.isEmpty ? nil : String(decoding: id, as: UTF8.self)

@@ -119,15 +119,16 @@ extension Difference {
 }
 
 extension QuellClient {
-    /// Compares a published version with the active one; nil from a release before 0.8.0.
-    package func inspectFunction(_ name: String, digest: String) throws(ClientError) -> Inspection?
-    {
+    /// Compares a published version with the active one.
+    package func inspectFunction(_ name: String, digest: String) throws(ClientError) -> Inspection {
         let request: Request = Request(post: "/v1/functions/plan") { json in
             json.field("name", name)
             json.field("digest", digest)
             json.field("compare", true)
         }
-        guard let row = try ask(request)["inspection"].flatMap(ResponseRow.init) else { return nil }
+        guard let row = try ask(request)["inspection"].flatMap(ResponseRow.init) else {
+            throw unexpected("inspection")
+        }
         return Inspection(
             hasBaseline: row["baseline"] != "none",
             generation: row.number("generation"),

@@ -23,8 +23,8 @@ package struct DeployPlan: Sendable {
 }
 
 extension QuellClient {
-    /// The plan for a version with this signed manifest; nil from a node of 0.4.0 or earlier.
-    package func planFunction(manifest: String, digest: String) throws(ClientError) -> DeployPlan? {
+    /// The plan for a version with this signed manifest.
+    package func planFunction(manifest: String, digest: String) throws(ClientError) -> DeployPlan {
         try plan(
             Request(post: "/v1/functions/plan") { json in
                 json.field("manifest", manifest)
@@ -34,7 +34,7 @@ extension QuellClient {
     }
 
     /// The same for a published version.
-    package func planFunction(_ name: String, digest: String) throws(ClientError) -> DeployPlan? {
+    package func planFunction(_ name: String, digest: String) throws(ClientError) -> DeployPlan {
         try plan(
             Request(post: "/v1/functions/plan") { json in
                 json.field("name", name)
@@ -43,11 +43,8 @@ extension QuellClient {
         )
     }
 
-    private func plan(_ request: Request) throws(ClientError) -> DeployPlan? {
-        let answer: Answer = try exchange(request)
-        if answer.status == 404 { return nil }
-        guard answer.status == 200 else { throw refusal(answer) }
-        let json: JSONValue = try json(answer)
+    private func plan(_ request: Request) throws(ClientError) -> DeployPlan {
+        let json: JSONValue = try ask(request)
         guard let replaced = json["replaces"]?.array else { throw unexpected("replaces") }
         return DeployPlan(
             replaced: replaced.map { (row: JSONValue) -> DeployPlan.Replaced in

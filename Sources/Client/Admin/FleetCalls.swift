@@ -34,7 +34,6 @@ extension QuellClient {
         region: String?,
         isWatched: Bool = false
     ) throws(ClientError) -> ActivatedFunction {
-        if region != nil || isWatched { try requireRolloutOptions() }
         var request: Request = Request(post: "/v1/functions/canary") { json in
             json.field("name", name)
             json.field("percent", percent)
@@ -44,13 +43,6 @@ extension QuellClient {
         }
         request.isRepeatable = false
         return try activated(request)
-    }
-
-    /// Throws for a node that would ignore these options, and so run a regional canary everywhere.
-    func requireRolloutOptions() throws(ClientError) {
-        guard try functions().hasFleetReports == nil else { return }
-        let detail: String = "This node runs a release before 0.7.0, which lacks that option."
-        throw .refused(status: 409, title: "Conflict", detail: detail)
     }
 
     /// The response to `GET /v1/members/caches`.

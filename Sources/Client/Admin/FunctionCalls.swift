@@ -136,7 +136,7 @@ public struct FaultRow: Sendable {
 
 /// A line that a function logged.
 public struct LogRow: Sendable {
-    /// When, RFC 3339; empty where the node is of a release that does not say.
+    /// When, RFC 3339.
     public let at: String
     /// The version.
     public let digest: String
@@ -172,13 +172,13 @@ public struct ActivationRow: Sendable {
     public let reports: [TrialReportRow]
     /// The version that has the function's grant.
     package let granted: String?
-    /// The nodes that report other versions; nil before format 8.
-    package let lagging: [String]?
+    /// The nodes that report other versions.
+    package let lagging: [String]
     /// The nodes whose figures are missing.
     package let unreported: [String]
     /// The calls of the canary or shadow on all nodes.
     package let results: ResponseRow?
-    /// A shadow's outcomes on all nodes; nil from a release before 0.8.0.
+    /// A shadow's outcomes on all nodes; nil without a shadow.
     package let comparison: ShadowCounts?
 
     /// The same as the result of a change.
@@ -207,7 +207,7 @@ public struct ActivationRow: Sendable {
         }
         reports = json["reports"]?.array?.compactMap(TrialReportRow.init) ?? []
         granted = json["granted"]?.string
-        lagging = json["lagging"]?.array?.compactMap(\.string)
+        lagging = json["lagging"]?.array?.compactMap(\.string) ?? []
         unreported = json["unreported"]?.array?.compactMap(\.string) ?? []
         results = json["results"].flatMap(ResponseRow.init)
         comparison = json["comparison"].flatMap(ResponseRow.init).map(ShadowCounts.init)
@@ -298,7 +298,7 @@ public struct VersionRow: Sendable {
     public let published: String
     /// For each node that is receiving it slowly, a sentence with the amount so far.
     package let transfers: [String: String]
-    /// What its author calls it; empty where the node is of a release that does not say.
+    /// What its author calls it.
     public let version: String
     /// What was said of it when it was deployed; empty for nothing.
     public let message: String
@@ -379,12 +379,10 @@ public struct FunctionListing: Sendable {
     public let versions: [VersionRow]
     /// What the registers say.
     public let activations: [ActivationRow]
-    /// What never serves again; empty where the node is of a release that knows no bans.
+    /// What never serves again.
     public let banned: [BannedFunction]
     /// The calls of each active version on each node.
     package let figures: [ResponseRow]
-    /// Whether all nodes report; nil from a release before 0.7.0.
-    package let hasFleetReports: Bool?
     /// The node's answer as one line of JSON.
     public let json: String
 }
@@ -473,7 +471,6 @@ extension QuellClient {
         digest: String,
         _ options: ActivationOptions
     ) throws(ClientError) -> ActivatedFunction {
-        if options.keepsGrant { try requireRolloutOptions() }
         var request = Request(post: "/v1/functions/activate") { json in
             options.write(into: &json)
             json.field("name", name)
@@ -497,7 +494,6 @@ extension QuellClient {
     package func rollBackFunction(_ name: String, to digest: String?, _ options: ActivationOptions)
         throws(ClientError) -> ActivatedFunction
     {
-        if options.keepsGrant { try requireRolloutOptions() }
         var request = Request(post: "/v1/functions/rollback") { json in
             options.write(into: &json)
             json.field("name", name)
@@ -551,7 +547,6 @@ extension QuellClient {
         isForced: Bool,
         _ options: ActivationOptions
     ) throws(ClientError) -> ActivatedFunction {
-        if options.keepsGrant { try requireRolloutOptions() }
         var request = Request(post: "/v1/functions/promote") { json in
             options.write(into: &json)
             json.field("name", name)
@@ -631,7 +626,6 @@ extension QuellClient {
             activations: json["activations"]?.array?.compactMap(ActivationRow.init) ?? [],
             banned: json["banned"]?.array?.compactMap(BannedFunction.init) ?? [],
             figures: json["figures"]?.array?.compactMap(ResponseRow.init) ?? [],
-            hasFleetReports: json["fleet_reports"]?.bool,
             json: json.text
         )
     }

@@ -4,7 +4,7 @@ package import Wire
 
 /// One JSON object of a list.
 public struct ResponseRow: Sendable {
-    private let value: JSONValue
+    package let value: JSONValue
 
     package init?(_ json: JSONValue) {
         guard json.members != nil else { return nil }

@@ -41,20 +41,21 @@ extension QuellClient {
         throw .unreachable(doubt)
     }
 
-    /// Gets settings of a tenant, stream or topic; nil if the node's release lacks the route.
+    /// Gets settings of a tenant, stream or topic.
     package func settings(
         at route: String,
         of names: [String],
         orDeleted: Bool = false
-    ) throws(ClientError) -> JSONValue? {
-        try askIfKnown(Request(reading: route, of: names, orDeleted: orDeleted))
+    ) throws(ClientError) -> JSONValue {
+        try ask(Request(reading: route, of: names, orDeleted: orDeleted))
     }
 
-    /// A tenant's active suppressions by stream and topic; nil if the node's release cannot count.
-    package func optOutTotals(of tenant: String) throws(ClientError) -> [OptOutTotal]? {
+    /// A tenant's active suppressions by stream and topic.
+    package func optOutTotals(of tenant: String) throws(ClientError) -> [OptOutTotal] {
         var totals: [OptOutTotal] = []
         var query: [(StaticString, String)] = [("tenant", tenant)]
-        while let page = try askIfKnown(Request(.get, "/v1/tenants/opt-outs", query: query)) {
+        while true {
+            let page: JSONValue = try ask(Request(.get, "/v1/tenants/opt-outs", query: query))
             guard let rows = page["opt_outs"]?.array else { throw unexpected("opt_outs") }
             for row in rows {
                 guard let count = row["count"]?.integer else { throw unexpected("count") }
@@ -65,15 +66,6 @@ extension QuellClient {
             guard let next = page["next"]?.string else { return totals }
             query = [("tenant", tenant), ("after", next)]
         }
-        return nil
-    }
-
-    private func askIfKnown(_ request: Request) throws(ClientError) -> JSONValue? {
-        let answer: Answer = try exchange(request)
-        if answer.status == 200 { return try json(answer) }
-        let error: ClientError = refusal(answer, of: request)
-        if code(of: error) == .unknownPath { return nil }
-        throw error
     }
 
     /// Posts settings of a tenant, stream or topic.

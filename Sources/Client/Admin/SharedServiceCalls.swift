@@ -33,8 +33,7 @@ extension QuellClient {
         name: String,
         _ changes: [(name: String, value: String?)]
     ) throws(ClientError) -> Changed {
-        try requireKeyLimits()
-        return try change(
+        try change(
             Request(post: "/v1/key-limits", [("tenant", tenant), ("name", name)] + changes)
         )
     }
@@ -74,12 +73,8 @@ extension QuellClient {
         try changeKey(Request(.delete, "/v1/receipt-keys", query: [("id", id)]))
     }
 
-    /// Nil if the node runs a release before 0.3.0.
-    package func checkup() throws(ClientError) -> Checkup? {
-        let answer: Answer = try exchange(Request(.get, "/v1/doctor"))
-        if answer.status == 404 { return nil }
-        guard answer.status == 200 else { throw refusal(answer) }
-        let json: JSONValue = try json(answer)
+    package func checkup() throws(ClientError) -> Checkup {
+        let json: JSONValue = try ask(Request(.get, "/v1/doctor"))
         func text(_ row: JSONValue, _ name: String) -> String { row[name]?.string ?? "" }
         guard let nodes = json["nodes"]?.array else { throw unexpected("nodes") }
         let hasConsoleKeys: Bool = (json["console_keys"]?.integer ?? 0) > 0
@@ -131,50 +126,13 @@ extension QuellClient {
 
     /// Adds a transactional stream and makes it essential.
     package func addEssentialStream(tenant: String, name: String) throws(ClientError) -> Changed {
-        try requireEssentialStreams()
-        let added: JSONValue = try ask(
+        try change(
             Request(post: "/v1/streams") { json in
                 json.field("tenant", tenant)
                 json.field("name", name)
                 json.field("class", "transactional")
                 json.field("essential", true)
             }
-        )
-        // Release 0.5.0 ignores the field.
-        if added["essential"]?.bool != true {
-            _ = try setEssential(tenant: tenant, stream: name, true)
-        }
-        // The output of `quell stream add --json` has no such member.
-        return Changed(response: .object((added.members ?? []).filter { $0.name != "essential" }))
-    }
-
-    /// Throws unless every node supports essential streams.
-    package func requireEssentialStreams() throws(ClientError) {
-        try require(format: 6, for: "essential streams")
-    }
-
-    /// Throws unless every node obeys API key limits, which release 0.3.0 introduced.
-    func requireKeyLimits() throws(ClientError) { try require(format: 4, for: "API key limits") }
-
-    /// Whether the cluster is finalized at this format or a later one.
-    package func has(format: UInt16) throws(ClientError) -> Bool {
-        let releases: Releases
-        do throws(ClientError) { releases = try self.releases() } catch {
-            // A key with a role cannot read the format, but exists only since format 8.
-            guard code(of: error) == .restrictedKey, format <= 8 else { throw error }
-            return true
-        }
-        let runs: Int64 = releases.rows.compactMap(\.runs).min() ?? releases.format
-        return releases.format >= format || releases.isFinalized && runs >= format
-    }
-
-    /// Throws unless the cluster is finalized at this format or a later one.
-    package func require(format: UInt16, for feature: String) throws(ClientError) {
-        if try has(format: format) { return }
-        throw .refused(
-            status: 409,
-            title: "Conflict",
-            detail: "To use \(feature), upgrade all nodes and run `quell upgrade finalize`."
         )
     }
 }

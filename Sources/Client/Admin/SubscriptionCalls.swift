@@ -13,7 +13,7 @@ public struct RemainingStop: Sendable {
     /// The domain of a domain rule.
     public let domain: String?
 
-    /// Reads `stopped_by` from the answer to a consent; an older node reports none.
+    /// Reads `stopped_by` from the answer to a consent.
     public static func all(in answer: String) -> [RemainingStop] {
         let json: JSONValue? = try? JSONValue(parsing: Array(answer.utf8))
         return (json?["stopped_by"]?.array ?? []).map {

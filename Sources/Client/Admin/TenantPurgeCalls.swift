@@ -17,10 +17,9 @@ package struct TenantPurge: Sendable {
 extension QuellClient {
     private static let purgeRoute: String = "/v1/tenants/purge"
 
-    /// The state of a tenant's purge; nil if the node's release cannot purge.
-    package func purgeProgress(of tenant: String) throws(ClientError) -> TenantPurge? {
-        guard let json = try settings(at: QuellClient.purgeRoute, of: [tenant]) else { return nil }
-        return try purge(in: json)
+    /// The state of a tenant's purge.
+    package func purgeProgress(of tenant: String) throws(ClientError) -> TenantPurge {
+        try purge(in: try settings(at: QuellClient.purgeRoute, of: [tenant]))
     }
 
     /// Purges a deleted tenant; a dry run only checks that the node would do so.

@@ -24,7 +24,7 @@ public struct Releases: Sendable {
     public let isFinalized: Bool
     /// The members.
     public let rows: [ReleaseRow]
-    /// The titles of the features that wait for `finalizeUpgrade`; nodes before 0.4.0 name none.
+    /// The titles of the features that wait for `finalizeUpgrade`.
     public let waiting: [String]
     /// The node's answer as one line of JSON.
     public let json: String

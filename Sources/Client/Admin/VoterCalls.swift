@@ -40,7 +40,7 @@ public struct VoterListing: Sendable {
     public let generation: Int64
     /// A change is under way: two parties must agree.
     public let isJoint: Bool
-    /// These voters have granted the node a lease; always true for a node of 0.4.0 or earlier.
+    /// These voters have granted the node a lease.
     package let isConfirmed: Bool
     /// The slots.
     public let rows: [VoterRow]
@@ -84,7 +84,7 @@ extension QuellClient {
         return VoterListing(
             generation: generation,
             isJoint: isJoint,
-            isConfirmed: json["confirmed"]?.bool ?? true,
+            isConfirmed: json["confirmed"]?.bool == true,
             rows: listing.rows,
             json: listing.json
         )

@@ -12,31 +12,20 @@ package struct ForwarderList: Sendable {
 }
 
 extension QuellClient {
-    /// Tells the cluster what a forwarder copies; false if the cluster's release cannot store that.
-    package func announceForwarder(_ body: (inout JSONWriter) -> Void) throws(ClientError) -> Bool {
-        let request = Request(post: "/v1/changes/forwarder", body)
-        do { _ = try ask(request) } catch {
-            if case .refused(let status, _, _) = error, [404, 409].contains(status) {
-                return false
-            }
-            throw error
-        }
-        return true
+    /// Tells the cluster what a forwarder copies.
+    package func announceForwarder(_ body: (inout JSONWriter) -> Void) throws(ClientError) {
+        _ = try ask(Request(post: "/v1/changes/forwarder", body))
     }
 
     /// Whether a forwarder may have put each address on a provider's list.
     ///
-    /// - Returns: an empty list if the tenant has no such forwarder; nil for a node before 0.5.0.
-    package func echoes(among addresses: [String], service: String) throws(ClientError) -> [Bool]? {
+    /// - Returns: an empty list if the tenant has no such forwarder.
+    package func echoes(among addresses: [String], service: String) throws(ClientError) -> [Bool] {
         let request: Request = Request(post: "/v1/import/echoes") {
             $0.field("service", service)
             $0.strings("addresses", addresses[...])
         }
-        let json: JSONValue
-        do { json = try ask(request) } catch {
-            if case .refused(404, _, _) = error { return nil }
-            throw error
-        }
+        let json: JSONValue = try ask(request)
         guard let echoes = json["echoes"]?.array?.compactMap(\.bool),
             echoes.count == addresses.count
         else { throw unexpected("result for each address") }

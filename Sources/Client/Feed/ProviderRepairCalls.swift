@@ -20,7 +20,7 @@ extension QuellClient {
                 query.append(("fresh", "true"))
                 json = try ask(Request(.get, "/v1/history", query: query))
                 guard json["fresh"]?.bool == true else {
-                    throw .invalidAddress("--repair needs nodes of release 0.4.0 or later")
+                    throw unexpected("confirmation that the history is current")
                 }
                 confirmed.append(json["node"])
             }

@@ -4,7 +4,7 @@
 // missed, so all are asked, and a change that two of them tell is one line.
 
 public import Client
-internal import Wire
+package import Wire
 
 /// One change of a person's marks.
 public struct HistoryLine: Sendable {
@@ -51,9 +51,10 @@ public struct HistoryLine: Sendable {
     /// The topics that this suppression no longer stops, and since when if that is known.
     public let exceptions: [(stream: String?, topic: String?, millis: UInt64?)]
     /// The line as a node wrote it, with `nodes`.
-    public var json: String {
+    public var json: String { value.text }
+    package var value: JSONValue {
         let names = JSONMember(name: "nodes", value: .array(nodes.map { .string($0) }))
-        return JSONValue.object(members + [names]).text
+        return .object(members + [names])
     }
     private let members: [JSONMember]
     /// The nodes that keep it.
@@ -168,17 +169,7 @@ public struct PersonHistory: Sendable {
         lines = json["history"]?.array?.compactMap { HistoryLine($0, of: node) } ?? []
         wholeSince = json["whole_since"]?.string
         expiredBefore = json["expired_before"]?.string
-        if let listed = json["incomplete"]?.array {
-            incomplete = listed.map { (NamedRecord($0), $0["id"]?.string) }
-            return
-        }
-        // A node of 0.3.0 does not say what it lacks.
-        let records: [[String?]: [HistoryLine]] = Dictionary(
-            grouping: lines.filter { !$0.isConsent },
-            by: { [$0.stream, $0.topic, $0.reason, $0.domain] }
-        )
-        let full: [[HistoryLine]] = records.values.filter { $0.count >= Sealing.pastCount }
-        incomplete = full.map { ($0[0].record(until: nil), nil) }
+        incomplete = (json["incomplete"]?.array ?? []).map { (NamedRecord($0), $0["id"]?.string) }
     }
 
     /// Adds what another node tells.

@@ -394,7 +394,7 @@ extension QuellClient {
             }
         )
         if let name = json["class"]?.string { return name == StreamClass.transactional.name }
-        // The name is unknown, or the node is of 0.3.0. A link tells which.
+        // The name is unknown; asking for a link gets the node's error.
         _ = try links(stream: stream, topic: topic, addresses: anybody)
         return false
     }

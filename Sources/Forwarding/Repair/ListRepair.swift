@@ -4,6 +4,7 @@ import Client
 import Cluster
 package import CommandSupport
 import Foundation
+import Wire
 
 /// The repair of one provider's list.
 package final class ListRepair {
@@ -69,7 +70,9 @@ package final class ListRepair {
             let address: String = isErased ? "erased:\(one.person.hex)" : one.address
             Terminal.write(
                 options.isJSON
-                    ? JSONText.object([("action", .text(action)), ("address", .text(address))])
+                    ? JSONValue(members: [
+                        ("action", .string(action)), ("address", .string(address)),
+                    ]).text
                     : "\(action)\t\(Terminal.column(address))"
             )
         }
@@ -120,7 +123,7 @@ package final class ListRepair {
             failuresCount += 1
             nextRound = Date() + min(options.intervalSeconds, Self.retrySeconds)
             note("quell: the repair round stopped: \(error)")
-            report([("event", .text("repair_failed")), ("error", .text("\(error)"))])
+            report([("event", .string("repair_failed")), ("error", .string("\(error)"))])
         }
     }
 
@@ -171,13 +174,13 @@ package final class ListRepair {
         counts += [("conflicts", conflictsCount), ("waiting", waitingCount)]
         counts.append(("without_address", round.unnamedCount))
         note("quell: repair: " + counts.map { "\($0.1) \($0.0)" }.joined(separator: ", "))
-        let members: [(String, JSONText.Value)] = counts.map { ($0.0, .count($0.1)) }
-        report([("event", .text("repaired")), ("plan", .maybe(plan))] + members)
+        let members: [(String, JSONValue)] = counts.map { ($0.0, .count($0.1)) }
+        report([("event", .string("repaired")), ("plan", .maybe(plan))] + members)
     }
 
-    private func report(_ members: [(String, JSONText.Value)]) {
+    private func report(_ members: [(String, JSONValue)]) {
         guard options.isJSON else { return }
-        Terminal.write(JSONText.object(members))
+        Terminal.write(JSONValue(members: members).text)
         fflush(nil)
     }
 

@@ -85,17 +85,11 @@ package struct ProviderDownload {
         for some in doubtful.pieces(of: Self.echoAddressesCount) {
             guard let nodes = echoNodes else { break }
             let kind: String = service.kind.rawValue
-            let found: [Bool]? = try nodes.call { client throws(ClientError) in
+            let found: [Bool] = try nodes.call { client throws(ClientError) in
                 try client.echoes(among: some, service: kind)
             }
-            if found == nil {
-                note(
-                    "quell: warning: a node before release 0.5.0 cannot recognize the entries that "
-                        + "`quell forward` has added, so they are imported too"
-                )
-            }
-            if found?.isEmpty != false { echoNodes = nil }
-            for (address, isEcho) in zip(some, found ?? []) where isEcho { echoes.insert(address) }
+            if found.isEmpty { echoNodes = nil }
+            for (address, isEcho) in zip(some, found) where isEcho { echoes.insert(address) }
         }
         var kept: [ListedEntry] = []
         for one in entries {

@@ -92,7 +92,9 @@ extension MailService {
             let target: String = server.path + "/" + QuellClient.escaped(address)
             return try retried("DELETE", target, accepting: [400, 404]).status < 300
         }
-        let body = Array("{\"Suppressions\":[{\"EmailAddress\":\(JSONText.quoted(address))}]}".utf8)
+        let body = Array(
+            "{\"Suppressions\":[{\"EmailAddress\":\(JSONValue.string(address).text)}]}".utf8
+        )
         let response = try retried("POST", server.path + "/delete", body: body)
         return response.json?["Suppressions"]?.array?.first?["Status"]?.string == "Deleted"
     }

@@ -7,6 +7,7 @@ import Backups
 import CommandSupport
 import Foundation
 import Node
+import Wire
 
 struct BackupCheck {
     let path: String
@@ -27,12 +28,12 @@ struct BackupCheck {
         let chains = BackupChains(links)
         faults += chains.holes
         if isJSON {
-            let rows: [String] = links.map { JSONText.object($0.head.members($0.path)) }
+            let rows: [JSONValue] = links.map { JSONValue(members: $0.head.members($0.path)) }
             print(
-                JSONText.object([
-                    ("backups", .list(rows)), ("whole_until", .time(chains.wholeText)),
+                JSONValue(members: [
+                    ("backups", .array(rows)), ("whole_until", .time(chains.wholeText)),
                     ("faults", .texts(faults)),
-                ])
+                ]).text
             )
         }
         guard let last = faults.popLast() else { return }
@@ -68,10 +69,10 @@ extension BackupHead {
     private static let usualLagMillis: UInt64 = 120_000
 
     /// The JSON fields that describe its file.
-    func members(_ path: String) -> [(String, JSONText.Value)] {
+    func members(_ path: String) -> [(String, JSONValue)] {
         [
-            ("path", .text(path)), ("whole_until", .time(wholeText)),
-            ("marks", .count(marksCount)), ("increment", .flag(parent != nil)),
+            ("path", .string(path)), ("whole_until", .time(wholeText)),
+            ("marks", .count(marksCount)), ("increment", .bool(parent != nil)),
         ]
     }
 

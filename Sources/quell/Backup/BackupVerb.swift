@@ -13,6 +13,7 @@ import Disk
 import Foundation
 import Glibc
 import Node
+import Wire
 
 struct Backup: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -161,10 +162,10 @@ struct Backup: ParsableCommand {
         var removed: [String] = []
         // The backup exists, so report it even if an old one cannot be removed.
         defer {
-            let rest: [(String, JSONText.Value)] = [
-                ("complete", .flag(isWhole)), ("removed", .texts(removed)),
+            let rest: [(String, JSONValue)] = [
+                ("complete", .bool(isWhole)), ("removed", .texts(removed)),
             ]
-            if json { print(JSONText.object(head.members(name) + rest)) }
+            if json { print(JSONValue(members: head.members(name) + rest).text) }
         }
         if isFolder, isWhole, let keep {
             let (found, strange) = try BackupFolder.backups(in: path, of: head.clusterID)

@@ -42,9 +42,7 @@ struct ForcedRecovery {
             done,
             "\(name) is now the only voter. It accepts opt-outs, but no check returns "
                 + "allow yet.\nNext: import the missing opt-outs from your email provider, and "
-                + "run `quell recover accept`.",
-            piped: "\(name) goes on alone, takes opt-outs and allows nobody yet\n"
-                + "import the missing opt-outs from your provider, then: quell recover accept"
+                + "run `quell recover accept`."
         )
     }
 
@@ -55,21 +53,12 @@ struct ForcedRecovery {
     private func say(_ lost: LostVoters) {
         let names = lost.names.joined(separator: ",")
         print("kept: every opt-out acknowledged before \(lost.wholeUntil ?? "an unknown moment")")
-        print(
-            "may be lost: later opt-outs that were stored only on \(names)",
-            piped: "may be lost: later ones that only \(names) had"
-        )
+        print("may be lost: later opt-outs that were stored only on \(names)")
         if lost.missingCount > 0 {
-            print("known to be missing: " + Terminal.outputCount(lost.missingCount, "write"))
+            print("known to be missing: " + Terminal.count(lost.missingCount, "write"))
         }
-        print(
-            "\(names) will never vote again; if such a node returns, its data is merged",
-            piped: "\(names) will never vote again; what they have is merged if they come back"
-        )
-        print(
-            "To confirm, type the names of the permanently lost voters: \(names)",
-            piped: "type the names of those that are gone for ever: \(names)"
-        )
+        print("\(names) will never vote again; if such a node returns, its data is merged")
+        print("To confirm, type the names of the permanently lost voters: \(names)")
     }
 
     /// The node itself, as no other can answer for it.

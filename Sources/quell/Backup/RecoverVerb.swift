@@ -114,11 +114,7 @@ struct Recover: ParsableCommand {
                 return done
             }
             if options.json { return print(done.json) }
-            print(
-                "Sending is allowed again. Opt-outs since \(state.moment) may be missing.",
-                piped:
-                    "accepted: nodes allow again; opt-outs from \(state.moment) on may be missing"
-            )
+            print("Sending is allowed again. Opt-outs since \(state.moment) may be missing.")
             state.sayKeys(awake: true)
         }
     }
@@ -142,15 +138,9 @@ struct Recover: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.holdAfterSnapshots()
             }
-            let names = done.older.joined(separator: ", ")
             options.say(
-                done.change,
-                (names.isEmpty ? "" : "Stop \(names) now: an older release keeps allowing mail.\n")
-                    + "Sending is paused: no check returns allow until `quell recover accept`.",
-                piped: names.isEmpty
-                    ? "held: nobody is allowed until `quell recover accept`"
-                    : "stop these first: \(names); their older release knows of no hold and goes "
-                        + "on to allow\nheld: the others allow nobody until `quell recover accept`"
+                done,
+                "Sending is paused: no check returns allow until `quell recover accept`."
             )
         }
     }
@@ -182,11 +172,7 @@ struct Recover: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.lockBackups(publicKey: lock.hex)
             }
-            options.say(
-                done,
-                "backups are now encrypted for this recovery key",
-                piped: "backups are sealed for this key"
-            )
+            options.say(done, "backups are now encrypted for this recovery key")
         }
     }
 }
@@ -195,32 +181,17 @@ extension RecoveryState {
     /// For a sentence.
     fileprivate var moment: String { wholeUntil ?? "an unknown moment" }
 
-    /// The released line that precedes `recover accept` in a pipe, without the steps that cannot
-    /// help.
-    private var pipedPreparation: String {
-        var steps: [String] = []
-        if distrust?.absent.isEmpty != true { steps.append("start all voters") }
-        if distrust.map({ NodeTexts.suggestsHold($0.next) }) != false {
-            steps.append("to import the missing opt-outs, first: quell recover hold")
-        }
-        return steps.isEmpty ? "" : steps.joined(separator: "; ") + "\n"
-    }
-
     fileprivate func say() {
         if let lost {
             let names = lost.names.joined(separator: ", ")
-            print(
-                "NO MAJORITY: these voters are missing, so no check returns allow: \(names)",
-                piped: "NO MAJORITY: \(names) missing; nobody is allowed"
-            )
+            print("NO MAJORITY: these voters are missing, so no check returns allow: \(names)")
             // A voter with a new disk is missing, although its node is running.
             if let distrust, !lost.names.allSatisfy(distrust.absent.contains) {
-                return print("Next: \(distrust.next).", piped: distrust.next)
+                return print("Next: \(distrust.next).")
             }
             print(
                 "Start them again. If they are permanently lost, run `quell recover --from "
-                    + "NAME` with the name of a surviving voter.",
-                piped: "start them again; if they are gone for good: quell recover --from NAME"
+                    + "NAME` with the name of a surviving voter."
             )
             guard let distrust, NodeTexts.suggestsRestore(distrust.next) else { return }
             return note("\(distrust.problem): \(distrust.next)")
@@ -237,10 +208,7 @@ extension RecoveryState {
             print(
                 "STUCK: too few voters are trusted, because they were offline for a long "
                     + "time, were restored from disk copies, have lost writes, or cannot read "
-                    + "their witness files. `quell doctor` names the cause.",
-                piped:
-                    "STUCK: voters were off for long, put back from a copy, or lack writes that a "
-                    + "witness knows of; nobody is allowed"
+                    + "their witness files. `quell doctor` names the cause."
             )
             print("opt-outs from \(moment) on may be missing")
             note(
@@ -248,22 +216,14 @@ extension RecoveryState {
                     + "first; the cluster may then continue by itself."
             )
             let next: String = distrust?.next ?? "run `quell recover accept`"
-            return print(
-                "Next: \(next).",
-                piped: pipedPreparation
-                    + "to go on with those that run, and without it: quell recover accept"
-            )
+            return print("Next: \(next).")
         }
         guard isClosed else {
-            let idle: String = "nothing waits to be accepted"
-            guard let distrust else { return print("The cluster needs no recovery.", piped: idle) }
-            print("No recovery is waiting to be accepted.", piped: idle)
+            guard let distrust else { return print("The cluster needs no recovery.") }
+            print("No recovery is waiting to be accepted.")
             return note("\(distrust.problem): \(distrust.next)")
         }
-        print(
-            "PAUSED: no check returns allow, because opt-outs since \(moment) may be " + "missing.",
-            piped: "CLOSED: opt-outs from \(moment) on may be missing; nobody is allowed"
-        )
+        print("PAUSED: no check returns allow, because opt-outs since \(moment) may be missing.")
         sayKeys(awake: false)
         if keys.contains(where: { $0.scopes.contains("import") }) {
             note(
@@ -272,9 +232,7 @@ extension RecoveryState {
         }
         print(
             "Next: import the missing opt-outs from your email provider, revoke again "
-                + "any key that was revoked since then, and run `quell recover accept`.",
-            piped: "import the missing opt-outs from your provider, revoke what was revoked since, "
-                + "then: quell recover accept"
+                + "any key that was revoked since then, and run `quell recover accept`."
         )
     }
 

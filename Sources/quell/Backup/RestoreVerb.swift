@@ -7,6 +7,7 @@ import Foundation
 import Glibc
 import Node
 import Token
+import Wire
 
 struct RestoreVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -156,31 +157,24 @@ struct RestoreVerb: ParsableCommand {
 
     private func report(_ done: Restored, user: uid_t?) {
         if json {
-            let members: [(String, JSONText.Value)] = [
-                ("data", .text(directory)), ("marks", .count(done.marksCount)),
-                ("whole_until", .time(done.wholeText)), ("name", .text(name)),
-                ("zone", .text(zone)), ("cluster_key_file", .text(keys + "/cluster.key")),
-                ("admin_key_file", .text(keys + "/admin.key")),
-                ("warnings", .texts(done.remarks)), ("complete", .flag(done.isComplete)),
+            let members: [(String, JSONValue)] = [
+                ("data", .string(directory)), ("marks", .count(done.marksCount)),
+                ("whole_until", .time(done.wholeText)), ("name", .string(name)),
+                ("zone", .string(zone)), ("cluster_key_file", .string(keys + "/cluster.key")),
+                ("admin_key_file", .string(keys + "/admin.key")),
+                ("warnings", .texts(done.remarks)), ("complete", .bool(done.isComplete)),
             ]
-            return print(JSONText.object(members))
+            return print(JSONValue(members: members).text)
         }
-        print(
-            "restored \(Terminal.count(done.marksCount, "suppression record")) to \(directory)",
-            piped: "restored \(done.marksCount) marks to \(directory)"
-        )
+        print("restored \(Terminal.count(done.marksCount, "suppression record")) to \(directory)")
         print(
             "sending is blocked until you run `quell recover accept`, because opt-outs "
-                + "made after \(Table.time(done.wholeText)) may be missing",
-            piped: "opt-outs from \(done.wholeText) on may be missing: no check returns allow yet"
+                + "made after \(Table.time(done.wholeText)) may be missing"
         )
         if let user {
             print("the files belong to user \(user): run the node as that user")
         } else if geteuid() == 0 {
-            print(
-                "if the node does not run as root, first run: chown -R USER: \(directory)",
-                piped: "the files belong to root: for another user, run chown -R USER: \(directory)"
-            )
+            print("if the node does not run as root, first run: chown -R USER: \(directory)")
         }
         print(
             "start it with: quell serve --name \(name) --zone \(zone) --data \(directory) "
@@ -188,8 +182,7 @@ struct RestoreVerb: ParsableCommand {
         )
         print(
             "then import newer opt-outs from your email provider, and run `quell recover "
-                + "accept` with the new admin key in \(keys)",
-            piped: "then import the missing opt-outs, and resume sending with: quell recover accept"
+                + "accept` with the new admin key in \(keys)"
         )
     }
 }

@@ -4,6 +4,7 @@ import ArgumentParser
 import Backups
 import CommandSupport
 import Node
+import Wire
 
 struct SetAside: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -36,7 +37,9 @@ struct SetAside: ParsableCommand {
                 + "reach it; see \"Damaged database pages\" in the manual"
         )
         if json {
-            return print(JSONText.object([("data", .text(directory)), ("folder", .text(folder))]))
+            return print(
+                JSONValue(members: [("data", .string(directory)), ("folder", .string(folder))]).text
+            )
         }
         print("moved the data to \(folder)")
         print("start the node; if it was a voter, then run: quell voters replace NAME")

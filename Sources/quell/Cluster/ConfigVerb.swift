@@ -5,6 +5,7 @@ import CommandSupport
 import Foundation
 import Node
 import NodeConfig
+import Wire
 
 struct ConfigVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -70,17 +71,17 @@ struct ConfigCheck: ParsableCommand {
             }
             return table.write()
         }
-        let listeners: [String] = rows.map {
-            JSONText.object([
-                ("name", .text($0.name)), ("address", .text($0.address)),
-                ("encryption", .text($0.encryption)),
+        let listeners: [JSONValue] = rows.map {
+            JSONValue(members: [
+                ("name", .string($0.name)), ("address", .string($0.address)),
+                ("encryption", .string($0.encryption)),
             ])
         }
         print(
-            JSONText.object([
-                ("file", .text(path)), ("listeners", .list(listeners)),
+            JSONValue(members: [
+                ("file", .string(path)), ("listeners", .array(listeners)),
                 ("warnings", .texts(warnings)),
-            ])
+            ]).text
         )
     }
 }

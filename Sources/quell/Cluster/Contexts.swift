@@ -10,6 +10,7 @@ import ArgumentParser
 import Client
 import CommandSupport
 import Foundation
+import Wire
 
 /// One cluster, as somebody reaches it.
 struct Context: Codable, Equatable, Sendable {
@@ -79,13 +80,13 @@ struct ContextFile: Codable, Equatable, Sendable {
 
     /// What `--json` prints: every context, without its keys.
     var json: String {
-        let rows: [String] = contexts.sorted { $0.key < $1.key }.map { name, context in
-            JSONText.object([
-                ("name", .text(name)), ("nodes", .texts(context.nodes)),
+        let rows: [JSONValue] = contexts.sorted { $0.key < $1.key }.map { name, context in
+            JSONValue(members: [
+                ("name", .string(name)), ("nodes", .texts(context.nodes)),
                 ("admin_nodes", .texts(context.adminNodes)), ("tenant", .maybe(context.tenant)),
             ])
         }
-        return JSONText.object([("current", .maybe(current)), ("contexts", .list(rows))])
+        return JSONValue(members: [("current", .maybe(current)), ("contexts", .array(rows))]).text
     }
 
     /// A context by its name.
@@ -252,6 +253,6 @@ struct ContextRemove: ParsableCommand {
         if file.current == name { file.current = nil }
         try file.write()
         if json { return print(file.json) }
-        print("deleted the context \(name)", piped: "\(name) is forgotten")
+        print("deleted the context \(name)")
     }
 }

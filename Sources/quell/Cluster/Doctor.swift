@@ -16,6 +16,7 @@ import FunctionProjects
 import Glibc
 import Node
 import NodeConfig
+import Wire
 
 struct Doctor: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -75,11 +76,11 @@ struct Doctor: ParsableCommand {
         let dev: ClusterFile? = target.devCluster
         found = found.map { $0.adapted(to: dev) }
         if json {
-            let members: [(String, JSONText.Value)] = [
-                ("findings", .list(found.map(\.json))),
-                ("tolerated_failures", .number(seen?.toleratedFailures)),
+            let members: [(String, JSONValue)] = [
+                ("findings", .array(found.map(\.json))),
+                ("tolerated_failures", .count(seen?.toleratedFailures)),
             ]
-            print(JSONText.object(members))
+            print(JSONValue(members: members).text)
         } else if Terminal.isInteractive {
             Finding.show(found)
             if let text: String = seen?.toleranceText { print("\n" + text) }
@@ -255,7 +256,7 @@ enum ClusterCheck {
         survey = seen
         let before: Int = found.count
         found += seen.missed.map { Finding.bad("not reached: \($0)") }
-        found += seen.findings.map { Finding($0) } + earlierReleases(seen)
+        found += seen.findings.map { Finding($0) }
         found += seen.gone.map {
             .warning("\($0.name) was evicted and still runs: \(Survey.advice(on: $0))")
         }
@@ -309,20 +310,6 @@ enum ClusterCheck {
         node.isReady
             ? .good("\(node.name) is ready")
             : .bad("\(node.name) is not ready: \(node.why ?? "see its /readyz")")
-    }
-
-    /// What the status of nodes before 0.4.0 shows; they report no findings.
-    private static func earlierReleases(_ seen: Survey) -> [Finding] {
-        let earlier: [NodeStatus] = seen.nodes.filter { $0.findings == nil }
-        var found: [Finding] = earlier.map { (node: NodeStatus) -> Finding in
-            node.isReady
-                ? .unseen("\(node.name) runs an earlier release: run `quell doctor` there")
-                : readiness(node)
-        }
-        for voter in seen.lostVoters where earlier.count == seen.nodes.count {
-            found.append(.bad("voter \(voter.name) is \(voter.state): see `quell members`"))
-        }
-        return found
     }
 
     /// What fails together: voters in one zone, and nodes of two releases for long.

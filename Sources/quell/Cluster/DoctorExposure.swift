@@ -22,25 +22,13 @@ enum ExposureCheck {
         let (checkup, members) = try doors.call { client throws(ClientError) in
             (try client.checkup(), try client.members().rows)
         }
-        guard let checkup else {
-            return [.unseen("link URLs and admin listeners: the node runs an earlier release")]
-        }
-        var all: [Checkup.Node] = checkup.nodes
-        // Before the upgrade is finalized, nodes do not tell each other. A node that cannot be
-        // asked has its own finding.
-        for address in doors.addresses where doors.addresses.count > 1 {
-            all += (try? QuellClient(address: address, key: doors.key).checkup())?.nodes ?? []
-        }
-        var seen: Set<String> = []
-        let nodes: [Checkup.Node] = all.filter { seen.insert("\($0)").inserted }
+        let nodes: [Checkup.Node] = checkup.nodes
         var found: [Finding] = findings(about: nodes)
         let unseen: [String] = members.filter { $0.state == "alive" }.map(\.name)
             .filter { name in !nodes.contains { $0.name == name } }
         if !unseen.isEmpty {
             found.append(
-                .unseen(
-                    "the configuration of \(list(unseen)): add the admin addresses of these nodes"
-                )
+                .unseen("the configuration of \(list(unseen)): run `quell doctor` on these nodes")
             )
         }
         found += checkup.assumedForwarders.map { .warning(ForwardersVerb.advice(for: $0)) }

@@ -36,7 +36,6 @@ struct Leave: ParsableCommand {
                 let client = try QuellClient(address: address, key: doors.key)
                 let status: NodeStatus = try client.status()
                 if status.isEvicted || status.isCache { continue }
-                // Asking the node itself also works in a cluster that is not finalized.
                 if status.name == name { return options.say(try client.leave(), left) }
                 others.append(client)
             } catch {
@@ -51,9 +50,7 @@ struct Leave: ParsableCommand {
                 switch error {
                 case .unreachable(let why): missed = "\(why); is the node running?"
                 case .refused(404, _, _):
-                    missed =
-                        "no member is called \(name); see `quell members`. During an upgrade from "
-                        + "0.2.0, add the node's own admin address to QUELL_ADMIN_URL"
+                    missed = "no member is called \(name); see `quell members`"
                 default: throw Failure(error)
                 }
             }

@@ -2,6 +2,7 @@
 
 import Client
 import CommandSupport
+import Wire
 
 /// The result of one check.
 struct Finding {
@@ -20,18 +21,11 @@ struct Finding {
     static func unseen(_ text: String) -> Finding { Finding(kind: .unseen, problem: text) }
 
     /// The finding on one line, for a pipe and for JSON.
-    var text: String {
-        var step: String? = next
-        // Scripts may read the released wording.
-        if cause == "backup_old" {
-            step = "`quell backup`" + (NodeTexts.reportsNoBackup(problem) ? " makes one" : "")
-        }
-        return Terminal.column(step.map { "\(problem): \($0)" } ?? problem)
-    }
+    var text: String { Terminal.column(next.map { "\(problem): \($0)" } ?? problem) }
 
-    var json: String {
-        JSONText.object([
-            ("kind", .text(kind.rawValue)), ("text", .text(text)), ("cause", .maybe(cause)),
+    var json: JSONValue {
+        JSONValue(members: [
+            ("kind", .string(kind.rawValue)), ("text", .string(text)), ("cause", .maybe(cause)),
             ("node", .maybe(node)),
         ])
     }
@@ -49,12 +43,7 @@ struct Finding {
                 }
             for one in findings where one.kind == kind {
                 print(label + Terminal.column(one.problem))
-                // Scripts may read the node's released wording, so only a terminal gets this one.
-                let next: String? = one.next?.replacing(
-                    "`quell tenant add NAME` and `quell key add`",
-                    with: "`quell tenant add NAME --starter`, or `quell key add` if a tenant exists"
-                )
-                if let next { print("           Next: " + Terminal.column(next)) }
+                if let next = one.next { print("           Next: " + Terminal.column(next)) }
             }
         }
     }
@@ -81,7 +70,7 @@ extension NodeStatus {
 
     /// Prints the findings with these causes on standard error, beside another command's result.
     func noteFindings(of causes: Set<String>) {
-        for row in (findings ?? []) + notes where causes.contains(row.cause) {
+        for row in findings + notes where causes.contains(row.cause) {
             note("note: " + Finding(row).text)
         }
     }
@@ -103,7 +92,7 @@ extension Survey {
         let members: [NodeStatus] = able.filter { !$0.isCache && $0.isReady }
         let connected: [NodeStatus] = members.filter { one in
             let down: Int = members.count { other in
-                other.findings?.contains { $0.cause == "node_down" && $0.node == one.name } == true
+                other.findings.contains { $0.cause == "node_down" && $0.node == one.name }
             }
             return 2 * down <= members.count
         }
@@ -126,9 +115,9 @@ extension Survey {
     /// The findings of all queried nodes, each once.
     var findings: [HealthRow] {
         let own: [[HealthRow]] = nodes.map { one in
-            (one.findings ?? []).filter { $0.node == one.name }
+            one.findings.filter { $0.node == one.name }
         }
-        let views: [[HealthRow]] = judges.map { $0.findings ?? [] }
+        let views: [[HealthRow]] = judges.map(\.findings)
         func isSame(_ one: HealthRow, _ other: HealthRow) -> Bool {
             one.cause == other.cause && one.node == other.node
         }
@@ -146,7 +135,7 @@ extension Survey {
             // These two say that a node lacks knowledge, which another node may have.
             guard row.cause == "no_report" || row.cause == "backup_old" else { return true }
             return views.allSatisfy { view in view.contains { isSame($0, row) } }
-                && !named.contains { $0.findings != nil }
+                && named.isEmpty
         }
     }
 

@@ -119,34 +119,24 @@ struct FirstConfiguration: ParsableArguments {
                     + "ports on a private network"
             )
         }
-        print(
-            "This node's configuration is in \(place), and its keys are in \(keys).\nNext:",
-            piped: "\(place)  is this node's configuration; \(keys) has its keys"
-        )
+        print("This node's configuration is in \(place), and its keys are in \(keys).\nNext:")
         if FileManager.default.fileExists(atPath: keys + "/recovery.key") {
-            print(
-                "- Move \(keys)/recovery.key to a safe place off the nodes. It decrypts backups.",
-                piped: "\(keys)/recovery.key opens backups; move it away from every node, now"
-            )
+            print("- Move \(keys)/recovery.key to a safe place off the nodes. It decrypts backups.")
         }
         for other in hosts where other.name != own && own == hosts.first?.name {
             let name = other.name
             print(
                 "- Copy \(keys)/cluster.key to \(name), and run the same command there with "
-                    + "--name \(name)",
-                piped: "copy \(keys)/cluster.key to \(name), then the same with --name \(name)"
+                    + "--name \(name)"
             )
         }
         if publicURL == nil {
-            print(
-                "- Set public_url in the configuration. Unsubscribe links start with that URL.",
-                piped: "set public_url there before this node makes links for mail"
-            )
+            print("- Set public_url in the configuration. Unsubscribe links start with that URL.")
         }
         let hasUnit = isPackage && FileManager.default.fileExists(atPath: "/run/systemd/system")
         let start: String =
             hasUnit ? "systemctl enable --now quell" : "quell serve --config \(place)"
-        print("- Start the node: \(start)", piped: start)
+        print("- Start the node: \(start)")
     }
 
     private var defaultPath: String {

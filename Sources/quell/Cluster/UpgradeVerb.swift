@@ -32,10 +32,7 @@ struct UpgradeVerb: ParsableCommand {
             if options.json { return print(seen.json) }
             let state: String =
                 seen.isFinalized ? "No upgrade is in progress." : "The upgrade is not finalized."
-            print(
-                "The cluster uses data format \(seen.format). \(state)",
-                piped: "disk format \(seen.format)" + (seen.isFinalized ? ", finalized" : "")
-            )
+            print("The cluster uses data format \(seen.format). \(state)")
             var table: Table = Table(["Node", "Newest supported format"])
             for row in seen.rows {
                 let format: String? = row.runs.map { Terminal.words("\($0)", piped: "runs \($0)") }
@@ -72,8 +69,7 @@ struct UpgradeVerb: ParsableCommand {
             }
             options.say(
                 done,
-                "The upgrade is finalized: every node writes this release's data format.",
-                piped: "finalized: every node writes the new format now"
+                "The upgrade is finalized: every node writes this release's data format."
             )
         }
     }

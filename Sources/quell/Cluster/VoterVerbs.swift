@@ -132,10 +132,7 @@ struct Voters: ParsableCommand {
                 return done
             }
             let new: String = node == name ? "the new \(name)" : node
-            let words: String = Terminal.words(
-                "\(new) replaces the voter \(name), and votes once it has caught up",
-                piped: "\(name) is bound to \(node), which catches up now"
-            )
+            let words: String = "\(new) replaces the voter \(name), and votes once it has caught up"
             options.say(done, words)
         }
     }
@@ -157,11 +154,7 @@ struct Voters: ParsableCommand {
                 }
                 return (done, Voters.awaitCompletion(of: done, client))
             }
-            let piped: String = "voters once they caught up"
-            let result: String = Terminal.words(
-                isComplete ? "added to the voters" : piped,
-                piped: piped
-            )
+            let result: String = isComplete ? "added to the voters" : "voters once they caught up"
             options.say(done, "\(names.joined(separator: ", ")): \(result)")
         }
     }
@@ -181,11 +174,8 @@ struct Voters: ParsableCommand {
                 let done = try client.changeVoters("remove", names)
                 return (done, Voters.awaitCompletion(of: done, client))
             }
-            let piped: String = "no voters once the rest caught up"
-            let result: String = Terminal.words(
-                isComplete ? "removed from the voters" : piped,
-                piped: piped
-            )
+            let result: String =
+                isComplete ? "removed from the voters" : "no voters once the rest caught up"
             options.say(done, "\(names.joined(separator: ", ")): \(result)")
         }
     }

@@ -7,6 +7,7 @@ import ClientProof
 import CommandSupport
 import Foundation
 import NodeConfig
+import Wire
 
 struct Audit: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -215,12 +216,12 @@ struct Audit: ParsableCommand {
         var table: Table = Table(["Line", "Recipient", "Sent", "Suppressed since", "Reason"])
         for finding in findings {
             let message: SentMessage = finding.message
-            let members: [(String, JSONText.Value)] = [
-                ("line", .number(Int64(message.line))), ("sent", .text(message.time)),
-                ("reason", .text(finding.reason)), ("since", .text(finding.since)),
+            let members: [(String, JSONValue)] = [
+                ("line", .count(message.line)), ("sent", .string(message.time)),
+                ("reason", .string(finding.reason)), ("since", .string(finding.since)),
             ]
             guard !json else {
-                print(JSONText.object(members))
+                print(JSONValue(members: members).text)
                 continue
             }
             let cells: [String] = [
@@ -270,10 +271,10 @@ struct Audit: ParsableCommand {
         for one in OptOutDeadline.all where deadlines {
             let count = total.late[one.name] ?? 0
             let most = total.lateInAnyZone[one.name] ?? 0
-            let row = JSONText.object([
-                ("deadline", .text(one.name)), ("late", .number(Int64(count))),
-                ("late_in_any_zone", .number(Int64(most))),
-            ])
+            let row = JSONValue(members: [
+                ("deadline", .string(one.name)), ("late", .count(count)),
+                ("late_in_any_zone", .count(most)),
+            ]).text
             let doubt = most > count ? " in UTC, up to \(most) in other zones; pass --zone" : ""
             let plain: String = "\(one.words); messages sent after this deadline: \(count)\(doubt)"
             print(
@@ -282,28 +283,26 @@ struct Audit: ParsableCommand {
         }
         if json {
             print(
-                JSONText.object([
-                    ("messages", .number(Int64(total.messages))),
-                    ("violations", .number(Int64(total.findings))),
-                    ("unjudged", .number(Int64(unjudged))),
-                    ("invalid", .number(Int64(total.invalid))),
+                JSONValue(members: [
+                    ("messages", .count(total.messages)),
+                    ("violations", .count(total.findings)),
+                    ("unjudged", .count(unjudged)),
+                    ("invalid", .count(total.invalid)),
                     ("whole_since", .maybe(wholeSince)), ("skipped", .count(skipped)),
                     ("before_history", .count(total.beforeHistory)),
-                ])
+                ]).text
             )
         } else {
-            let messages: String = Terminal.outputCount(total.messages, "message")
+            let messages: String = Terminal.count(total.messages, "message")
             print(
                 "\(messages) checked; \(total.findings) sent more than \(grace) after a "
-                    + "suppression (change this grace period with --grace)",
-                piped: "\(messages), \(total.findings) after an opt-out"
+                    + "suppression (change this grace period with --grace)"
             )
             if unjudged > 0 { print("\(unjudged) could not be judged") }
             if let wholeSince {
                 print(
                     "Quell's history starts at \(Table.time(wholeSince)). The audit cannot see "
-                        + "a suppression that was removed before then.",
-                    piped: "opt-outs that were lifted or repeated are known since \(wholeSince)"
+                        + "a suppression that was removed before then."
                 )
             }
         }

@@ -7,6 +7,7 @@ import ClientProof
 import CommandSupport
 import Foundation
 import Token
+import Wire
 
 struct ReportVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -180,10 +181,7 @@ private struct SignedReport {
         if !isJSON { report.write() }
         try save(path)
         if let path, !isJSON {
-            print(
-                "To verify the saved statements: quell verify \(path) --key \(key)",
-                piped: "anybody checks it with: quell verify \(path) --key \(key)"
-            )
+            print("To verify the saved statements: quell verify \(path) --key \(key)")
         }
         if isJSON { print(json(path)) }
     }
@@ -195,29 +193,26 @@ private struct SignedReport {
     }
 
     private func json(_ path: String?) -> String {
-        let members: [(String, JSONText.Value)] = [
-            ("history", .list(report.history.lines.map(\.json))),
+        let members: [(String, JSONValue)] = [
+            ("history", .array(report.history.lines.map(\.value))),
             ("whole_since", .maybe(report.history.wholeSince)),
             ("missing", .texts(report.missing)), ("erased", .texts(report.erased)),
             ("not_erased", .texts(report.unerased)),
-            ("statements", .list(statements.map(\.text))), ("signed", .texts(texts)),
-            ("key", .text(key)), ("path", .maybe(path)),
+            ("statements", .array(statements.map(\.fields.value))), ("signed", .texts(texts)),
+            ("key", .string(key)), ("path", .maybe(path)),
         ]
-        return JSONText.object(members)
+        return JSONValue(members: members).text
     }
 }
 
 extension PersonReport {
     /// Prints it for people.
     func write() {
-        print("Data stored about \(recipient)", piped: heading)
+        print("Data stored about \(recipient)")
         for line in dates { print("  signed by \(Table.times(in: line))", piped: "\t" + line) }
-        let hasNone: Bool = marks.isEmpty && domainRules.isEmpty
-        print("\nSuppression records:", piped: hasNone ? "marks: none" : "marks:")
-        var table: Table = Table(
-            ["Mail", "Reason", "State", "Since", "Until", "External ID"],
-            empty: "None."
-        )
+        print("\nSuppression records:")
+        if marks.isEmpty, domainRules.isEmpty { print("None.") }
+        var table: Table = Table(["Mail", "Reason", "State", "Since", "Until", "External ID"])
         for (record, line) in zip(records, marks) {
             let isException: Bool = record["reason"] == "exception"
             let isInEffect: Bool =
@@ -252,15 +247,11 @@ extension PersonReport {
         if cappedMessagesCount > 0 {
             print("messages that count towards a frequency cap: \(cappedMessagesCount)")
         }
-        let title: String = erased.isEmpty ? "what happened:" : "what these marks say:"
         if !history.lines.isEmpty {
-            print(
-                erased.isEmpty ? "\nHistory:" : "\nHistory that these records still show:",
-                piped: title
-            )
+            print(erased.isEmpty ? "\nHistory:" : "\nHistory that these records still show:")
         }
         HistoryReport.write(history, isAccessReport: true)
-        if Terminal.isInteractive { print() }
+        print()
         if erased.isEmpty {
             print(answer)
             for line in history.gaps {
@@ -272,37 +263,21 @@ extension PersonReport {
             HistoryReport.writeExtent(of: history)
         } else {
             let (done, left) = (erased.joined(separator: ", "), unerased.joined(separator: ", "))
-            print(
-                "Erased on \(done). Only what is shown above remains.",
-                piped: "erased on \(done): nothing is kept but these marks"
-            )
-            print(
-                "Quell keeps a hash of the address, so that mail to it stays blocked.",
-                piped: "the keyed digest stays, so that no list brings this person back"
-            )
+            print("Erased on \(done). Only what is shown above remains.")
+            print("Quell keeps a hash of the address, so that mail to it stays blocked.")
             if !left.isEmpty {
-                print("The erasure is not confirmed by \(left).", piped: "not stated by \(left)")
+                print("The erasure is not confirmed by \(left).")
             }
         }
         if history.erasure?.stands == true, !isErasedWhereAsked {
-            print(
-                "The erasure is not complete on every node. Run `quell erase` again.",
-                piped: "the erasure is not carried out on every node: run `quell erase`"
-            )
+            print("The erasure is not complete on every node. Run `quell erase` again.")
         }
         if hidesEvidence {
-            print(
-                "Consent evidence is not shown, because the API key lacks the scope "
-                    + "`consent`.",
-                piped: "evidence is left out: the key lacks the scope consent"
-            )
+            print("Consent evidence is not shown, because the API key lacks the scope `consent`.")
         }
         guard !missing.isEmpty else { return }
         let nodes: String = missing.joined(separator: ", ")
-        print(
-            "This report may be incomplete: it has no up-to-date statement from \(nodes).",
-            piped: "may lack what \(nodes) knows"
-        )
+        print("This report may be incomplete: it has no up-to-date statement from \(nodes).")
     }
 
     /// When they first said no, and whether any such no was taken back.
@@ -315,19 +290,12 @@ extension PersonReport {
         }
         let known: String = isWhole ? "" : " that is still known"
         let time: String = first.at ?? "an unknown time"
-        let start: String = Terminal.words(
-            "The first opt-out\(known) was at \(Table.time(time))",
-            piped: "the first opt-out\(known) is of \(time)"
-        )
+        let start: String = "The first opt-out\(known) was at \(Table.time(time))"
         let ended = stops.filter { !$0.stands }
-        guard !ended.isEmpty else { return start + "; none\(known) was \(RecordWords.removed)" }
-        let how: String = "\(RecordWords.removed) or \(RecordWords.expired)"
+        guard !ended.isEmpty else { return start + "; none\(known) was removed" }
         let all: String = Terminal.count(stops.count, "suppression")
         return start
-            + Terminal.words(
-                ". Of \(all) in the history, \(ended.count) no longer "
-                    + "\(ended.count == 1 ? "applies" : "apply"):",
-                piped: "; \(ended.count) of \(stops.count) were \(how):"
-            )
+            + ". Of \(all) in the history, \(ended.count) no longer "
+            + "\(ended.count == 1 ? "applies" : "apply"):"
     }
 }

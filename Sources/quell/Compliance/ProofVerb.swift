@@ -4,6 +4,7 @@ import ArgumentParser
 import Client
 import ClientProof
 import CommandSupport
+import Wire
 
 struct ProofVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -49,11 +50,11 @@ struct ProofVerb: ParsableCommand {
                             + "to verify signed receipts and reports."
                 )
             }
-            let members: [(String, JSONText.Value)] = [
-                ("key", .text(proof.key)), ("keys", .texts(keys)),
-                ("statement", .text(proof.statement)),
+            let members: [(String, JSONValue)] = [
+                ("key", .string(proof.key)), ("keys", .texts(keys)),
+                ("statement", .string(proof.statement)),
             ]
-            print(JSONText.object(members))
+            print(JSONValue(members: members).text)
         }
     }
 
@@ -71,10 +72,7 @@ struct ProofVerb: ParsableCommand {
             options.say(
                 done,
                 "key \(done.id) now signs receipts and statements; give your auditors the "
-                    + "output of `quell proof`",
-                piped:
-                    "key \(done.id) signs from now on; "
-                    + "give your auditors the output of `quell proof`"
+                    + "output of `quell proof`"
             )
         }
     }

@@ -58,10 +58,7 @@ struct RetentionVerb: ParsableCommand {
             table.add([row.reason, "\(row.days) days"])
         }
         guard !options.register.json else { return }
-        print(
-            "History without a retention period is kept until the recipient is erased.",
-            piped: "all else is kept until an erasure"
-        )
+        print("History without a retention period is kept until the recipient is erased.")
     }
 
     private static func rule(_ text: String) throws(Failure) -> (reason: String, days: Int?) {

@@ -3,6 +3,7 @@
 import ArgumentParser
 import CommandSupport
 import Node
+import Wire
 
 struct ScrubVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -28,7 +29,9 @@ struct ScrubVerb: ParsableCommand {
         do throws(Scrubbing.Fault) { aside = try Scrubbing.run(directory: directory) } catch {
             throw Failure(.configuration, error.description)
         }
-        let object = JSONText.object([("data", .text(directory)), ("not_scrubbed", .texts(aside))])
+        let object = JSONValue(members: [
+            ("data", .string(directory)), ("not_scrubbed", .texts(aside)),
+        ]).text
         print(json ? object : "scrubbed \(directory)")
         guard aside.isEmpty else {
             note("not scrubbed; delete these files yourself: \(aside.joined(separator: ", "))")

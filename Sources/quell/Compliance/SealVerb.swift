@@ -5,6 +5,7 @@ import Client
 import ClientProof
 import CommandSupport
 import Suppression
+import Wire
 
 struct SealVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -102,22 +103,21 @@ struct SealVerb: ParsableCommand {
                 print(
                     "Added checkpoint \(number) to the ledger. Later runs report any entry "
                         + "up to here that was altered or deleted.\n"
-                        + "The checkpoint's hash, which the nodes also store: \(head)",
-                    piped: "seal \(number) has the head \(head), and the nodes are told"
+                        + "The checkpoint's hash, which the nodes also store: \(head)"
                 )
             }
         }
         if json {
-            let members: [(String, JSONText.Value)] = [
-                ("seal", .number(added.map { Int64($0.number) })), ("head", .maybe(added?.head)),
+            let members: [(String, JSONValue)] = [
+                ("seal", .count(added.map { Int64($0.number) })), ("head", .maybe(added?.head)),
                 ("facts", .count(round.factsCount)), ("new", .count(round.freshCount)),
                 ("erased", .count(round.erasedCount)), ("expired", .count(round.expiredCount)),
                 ("accepted_before", .count(round.chain.acceptedCount)),
                 ("findings_count", .count(round.findingsCount + (isTold ? 0 : 1))),
-                ("findings", .list(round.findings.map(\.json))),
+                ("findings", .array(round.findings.map(\.json))),
                 ("ledger_mismatch", .maybe(mismatch)), ("unread", .texts(unread)),
             ]
-            print(JSONText.object(members))
+            print(JSONValue(members: members).text)
         }
         if isRefused { finish(.no) }
         if !unread.isEmpty { finish(.unknown) }
@@ -152,25 +152,20 @@ struct SealVerb: ParsableCommand {
         print(
             "\(verdict)\nThe history of suppressions, consents and admin actions has \(entries); "
                 + "one change can have several.\nNot yet in the ledger: \(round.freshCount). "
-                + "Deleted by GDPR erasures since the last checkpoint: \(round.erasedCount).",
-            piped: "\(round.factsCount) facts, \(round.freshCount) of them new, "
-                + "\(round.erasedCount) erased; findings: \(mismatches)"
+                + "Deleted by GDPR erasures since the last checkpoint: \(round.erasedCount)."
         )
         if round.expiredCount > 0 {
-            print(
-                "entries deleted by a retention rule: \(round.expiredCount)",
-                piped: "gone by `quell retention`: \(round.expiredCount)"
-            )
+            print("entries deleted by a retention rule: \(round.expiredCount)")
         }
         if acceptedCount > 0 { print("findings that were accepted before: \(acceptedCount)") }
     }
 }
 
 extension LedgerFinding {
-    fileprivate var json: String {
-        JSONText.object([
-            ("kind", .text(kind.rawValue)), ("node", .maybe(node)), ("person", .maybe(person)),
-            ("id", .text(id)),
+    fileprivate var json: JSONValue {
+        JSONValue(members: [
+            ("kind", .string(kind.rawValue)), ("node", .maybe(node)), ("person", .maybe(person)),
+            ("id", .string(id)),
         ])
     }
 }

@@ -70,8 +70,7 @@ struct Verify: ParsableCommand {
             for report in reports { report.write() }
             print(
                 "Valid: \(Terminal.count(statements.count, "statement is", "statements are")) "
-                    + "signed by this key and unchanged.",
-                piped: "signed by this key: \(statements.count) of \(statements.count)"
+                    + "signed by this key and unchanged."
             )
         }
         if reports.contains(where: { !$0.missing.isEmpty }) { finish(.unknown) }

@@ -26,20 +26,17 @@ struct HistoryReport {
             } catch { throw error.naming([address]) ?? error }
             if isJSON {
                 print(
-                    JSONText.object([
-                        ("history", .list(history.lines.map(\.json))),
+                    JSONValue(members: [
+                        ("history", .array(history.lines.map(\.value))),
                         ("whole_since", .maybe(history.wholeSince)),
-                        ("unreached", .list(nodes.unreached.map(JSONText.quoted))),
-                    ])
+                        ("unreached", .texts(nodes.unreached)),
+                    ]).text
                 )
                 continue
             }
             if addresses.count > 1 { print("\(address.name):") }
             if history.lines.isEmpty {
-                print(
-                    "\(address.name) has no history",
-                    piped: "nothing is known of \(address.name)"
-                )
+                print("\(address.name) has no history")
             }
             HistoryReport.write(history)
             HistoryReport.writeExtent(of: history)
@@ -57,24 +54,17 @@ struct HistoryReport {
             print("opt-outs and consents from before the erasure of \(time) may be gone")
         }
         if let time = history.expiredBefore {
-            print(
-                "retention may have deleted entries that ended before \(Table.time(time))",
-                piped: "what ended before \(time) may be gone"
-            )
+            print("retention may have deleted entries that ended before \(Table.time(time))")
         }
         if history.lines.contains(where: { $0.source == "import" }) {
             print(
                 "An imported suppression may show the date from its file. It took effect when "
-                    + "the file was imported.",
-                piped: "an imported row shows the date from its list; it took effect at the import"
+                    + "the file was imported."
             )
         }
         if history.isTruncated { print("the history has reached its limit, and may lack changes") }
         if let since = history.wholeSince {
-            print(
-                "The history is complete since \(Table.time(since)).",
-                piped: "every change since \(since) is here"
-            )
+            print("The history is complete since \(Table.time(since)).")
         }
     }
 
@@ -100,7 +90,7 @@ struct HistoryReport {
             ]
             .compactMap { name, value in value.map { "\(name) \(Terminal.column($0))" } }
             .filter { $0 != "provider other" }
-        // An access report must be complete in a pipe too; other output keeps its released bytes.
+        // An access report must be complete in a pipe too.
         let pipedNotes: [String] = isAccessReport ? notes + labels : notes
         let authors = pipedNotes.isEmpty ? "" : "\t" + pipedNotes.joined(separator: ", ")
         func row(_ event: String, state: String, remark: String?, piped: String) {

@@ -5,6 +5,7 @@ import Client
 import ClientBulk
 import CommandSupport
 import Foundation
+import Wire
 
 struct Suppress: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -111,8 +112,6 @@ struct Suppress: ParsableCommand {
                 print(done.json)
                 continue
             }
-            let place = "\(scope.stream):\(scope.topic)"
-            let end = done.until.map { " until \($0)" } ?? ""
             let mail: String = RecordWords.mail(
                 scope.stream,
                 scope.topic,
@@ -122,16 +121,15 @@ struct Suppress: ParsableCommand {
             let durability: String =
                 done.durability == "quorum" ? "" : " (durability: \(done.durability))"
             let plain: String = "suppressed \(address.name) for \(mail)\(expiry)\(durability)"
-            let piped: String = "suppressed \(address.name) in \(place)\(end) (\(done.durability))"
             if receipt {
-                note(Terminal.showsNotes ? plain : piped)
+                note(plain)
                 guard let signed = done.receipt else {
                     unsignedCount += 1
                     continue
                 }
                 print(signed)
             } else {
-                print(plain, piped: piped)
+                print(plain)
             }
             if let why = done.note, notes.insert(why).inserted { note(why) }
         }
@@ -147,7 +145,7 @@ struct Suppress: ParsableCommand {
             throw Failure(
                 .unknown,
                 Terminal.count(unsignedCount, "suppression has", "suppressions have")
-                    + " no receipt; the node may run an older release"
+                    + " no receipt"
             )
         }
     }
@@ -184,10 +182,7 @@ struct Show: ParsableCommand {
                 continue
             }
             if listing.rows.isEmpty {
-                print(
-                    "\(address.name) has no suppression records",
-                    piped: "nothing is known of \(address.name)"
-                )
+                print("\(address.name) has no suppression records")
             } else if addresses.count > 1 {
                 print("\(address.name):")
             }
@@ -314,10 +309,7 @@ struct Consent: ParsableCommand {
             }
             let stops: [RemainingStop] = RemainingStop.all(in: text)
             if !json, left.isEmpty, !stops.isEmpty {
-                print(
-                    Consent.others,
-                    piped: "other suppressions still stop mail; to remove one, use"
-                )
+                print(Consent.others)
                 for one in stops { write(one.stream, one.topic, one.reason, domain: one.domain) }
             }
             // With only narrower records left, the consent has had its effect.
@@ -330,20 +322,13 @@ struct Consent: ParsableCommand {
             if !left.isEmpty || isAllStopped { finish(.no) }
         case .idsNeeded(let ids):
             if json {
-                let quoted = ids.map { "\"\($0)\"" }
-                print(JSONText.object([("ids", .list(quoted))]))
+                print(JSONValue(members: [("ids", .texts(ids))]).text)
             } else if ids.isEmpty {
                 let place = "\(scope.stream):\(scope.topic)"
-                print(
-                    "\(address.name) has no suppression with the reason \(reason) in \(place)",
-                    piped: "\(address.name) has no suppression for \(reason) in \(place)"
-                )
+                print("\(address.name) has no suppression with the reason \(reason) in \(place)")
                 try writeOthers(address, doors)
             } else {
-                print(
-                    request(toConfirm: ids.count, of: address),
-                    piped: "nothing was removed; pass the IDs that the recipient agreed to remove:"
-                )
+                print(request(toConfirm: ids.count, of: address))
                 for id in ids { print("  --observed \(id)") }
             }
             finish(.no)
@@ -378,7 +363,7 @@ extension Consent {
             return print("to see other suppressions, run `quell show` with the scope suppress")
         }
         if marks.isEmpty { return print("there is no other suppression to remove") }
-        print(Consent.others, piped: "other suppressions stop mail; to remove one, use")
+        print(Consent.others)
         for mark in marks {
             write(mark.stream ?? "?", mark.topic ?? "?", mark.reason, domain: mark.domain)
         }

@@ -16,7 +16,7 @@ struct Repair: ParsableCommand {
             function artifacts. Repair only copies what \
             one side lacks; it never removes a suppression. Writes that are still replicating \
             are reported as "in flight" and are not differences, so the result is valid under \
-            traffic. After an upgrade, that needs `quell upgrade finalize`.
+            traffic.
 
             Exit code 1: the nodes still differ, the node is still damaged, a dry run found \
             differences, or --deep found damaged records. 2: a peer was not reached, or the \
@@ -86,14 +86,10 @@ struct Repair: ParsableCommand {
             }
             table.write()
             if let damaged = outcome.damagedCount {
-                print(
-                    Terminal.count(damaged, "stored record") + " with a wrong checksum",
-                    piped: "\(damaged) marks with a wrong checksum"
-                )
+                print(Terminal.count(damaged, "stored record") + " with a wrong checksum")
             }
             if outcome.isMemoryEqual == false {
-                let what: String = Terminal.words("records, settings or files", piped: "records")
-                print("\(what) on disk were missing or changed")
+                print("records, settings or files on disk were missing or changed")
             }
             for row in outcome.peers where deep && row.isDiskIntact != true {
                 let finding = row.isDiskIntact == nil ? "was not verified" : "had corrupt records"
@@ -126,17 +122,16 @@ struct Repair: ParsableCommand {
         guard row.historyDifferences > 0 else { return "" }
         let conflicts: String =
             row.historyConflicts > 0 ? ", \(row.historyConflicts) in conflict" : ""
-        let count: String = Terminal.outputCount(row.historyDifferences, "history difference")
+        let count: String = Terminal.words(
+            Terminal.count(row.historyDifferences, "history difference"),
+            piped: "\(row.historyDifferences) history differences"
+        )
         return "\t\(count)\(conflicts)"
     }
 
     private func verdict(_ outcome: RepairOutcome, of node: String, joiners: [String]) -> String {
         let isComplete: Bool = outcome.peers.allSatisfy { $0.failure == nil }
         if outcome.isEqual, !outcome.isDamaged, isComplete {
-            // Before format 4, a node cannot ask its peers to verify their disks.
-            if deep, outcome.peers.contains(where: { $0.isDiskIntact == nil }) {
-                return "the records are equal, but only this node was verified"
-            }
             guard Terminal.isInteractive, !outcome.peers.isEmpty else { return "all equal" }
             return "\(node) has the same data as "
                 + outcome.peers.map(\.peer).joined(separator: ", ")
@@ -150,7 +145,7 @@ struct Repair: ParsableCommand {
         }
         let next: String = dryRun && isComplete ? "quell repair" : "quell doctor"
         let words: String = isComplete ? "NOT EQUAL" : "Not all nodes could be compared"
-        return Terminal.words("\(words). Next: run `\(next)`.", piped: "NOT EQUAL")
+        return "\(words). Next: run `\(next)`."
     }
 
     private func line(_ row: RepairRow) -> String {

@@ -4,6 +4,7 @@ import ArgumentParser
 import Client
 import CommandSupport
 import Foundation
+import Wire
 
 struct Status: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -47,14 +48,14 @@ struct Status: ParsableCommand {
             guard seen.verdict == nil, seen.times < Survey.timesMost else { break }
         }
         if json {
-            let rows: JSONText.Value = .list(seen.nodes.map(\.json))
-            let members: [(String, JSONText.Value)] = [
-                ("equal", .flag(seen.isReached && seen.isEqual && seen.joiners.isEmpty)),
-                ("ready", .flag(seen.isReached && seen.isReady && seen.hasFullTolerance)),
-                ("asked", .number(seen.times)), ("nodes", rows),
-                ("gone", .list(seen.gone.map { JSONText.quoted($0.name) })),
+            let rows: JSONValue = .array(seen.nodes.map(\.value))
+            let members: [(String, JSONValue)] = [
+                ("equal", .bool(seen.isReached && seen.isEqual && seen.joiners.isEmpty)),
+                ("ready", .bool(seen.isReached && seen.isReady && seen.hasFullTolerance)),
+                ("asked", .count(seen.times)), ("nodes", rows),
+                ("gone", .texts(seen.gone.map(\.name))),
             ]
-            print(JSONText.object(members))
+            print(JSONValue(members: members).text)
         } else {
             if Terminal.isInteractive { show(seen) } else { write(seen) }
             if seen.isReached, !seen.unasked.isEmpty {
@@ -117,7 +118,6 @@ struct Status: ParsableCommand {
             if let owed = node.owed, owed > 0 { lags.append("\(owed) not yet durable") }
             let lag: String = lags.isEmpty ? "up to date" : lags.joined(separator: ", ")
             table.add([node.name, state, role, node.zone, records, lag])
-            if node.findings == nil { table.add(remark: node.why, piped: nil) }
         }
         for voter in seen.lostVoters where !seen.nodes.contains(where: { $0.name == voter.name }) {
             table.add([voter.name, voter.state, "voter", voter.zone])
@@ -150,7 +150,7 @@ struct Status: ParsableCommand {
         guard seen.isReached, seen.nodes.count > 1 else { return nil }
         guard seen.isEqual else {
             let why =
-                seen.verdict.map { Terminal.outputCount($0, "record differs", "records differ") }
+                seen.verdict.map { Terminal.count($0, "record differs", "records differ") }
                 .map { "at least \($0); run `quell repair`" }
                 ?? "asked \(seen.times) times in a second; run `quell repair --dry-run` for details"
             return "NOT EQUAL, \(why)"

@@ -172,8 +172,7 @@ struct AdminKeyVerb: ParsableCommand {
             options.register.say(
                 done,
                 "revoked the admin key \(id); your key signed its "
-                    + Terminal.count(done.signedCount, "setting"),
-                piped: "key \(id) counts no more; \(done.signedCount) settings were signed again"
+                    + Terminal.count(done.signedCount, "setting")
             )
             note(signed.words)
         }
@@ -220,8 +219,8 @@ extension RegisterOptions {
     }
 
     /// Says what became of a key.
-    func say(_ changed: KeyChange, _ line: String, piped: String? = nil) {
-        print(json ? changed.json : Terminal.words(line, piped: piped ?? line))
+    func say(_ changed: KeyChange, _ line: String) {
+        print(json ? changed.json : line)
     }
 
     /// Prints keys with their states, or the node's JSON.

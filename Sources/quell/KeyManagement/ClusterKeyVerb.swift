@@ -7,6 +7,7 @@ import Foundation
 import Glibc
 import Suppression
 import Token
+import Wire
 
 struct ClusterKeyVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -53,7 +54,7 @@ struct ClusterKeyVerb: ParsableCommand {
                 note("note: you now own the file; make sure that the node can still read it")
             }
             let id = hexText(key.id)
-            print(json ? JSONText.object([("id", .text(id))]) : id)
+            print(json ? JSONValue(members: [("id", .string(id))]).text : id)
             note("copy the file to every node, then: quell cluster-key use \(id)")
         }
     }
@@ -116,11 +117,7 @@ struct ClusterKeyVerb: ParsableCommand {
             }
             let names = done.lacking.joined(separator: ", ")
             let rest = names.isEmpty ? "" : "; not known to have the key in use: \(names)"
-            options.say(
-                done,
-                "revoked the cluster key \(id)\(rest)",
-                piped: "key \(id) is accepted no more" + rest
-            )
+            options.say(done, "revoked the cluster key \(id)\(rest)")
         }
     }
 }

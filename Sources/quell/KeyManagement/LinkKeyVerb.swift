@@ -35,8 +35,7 @@ struct LinkKeyVerb: ParsableCommand {
             }
             options.register.say(
                 done,
-                "new unsubscribe links of \(tenant) use a new key; earlier links keep working",
-                piped: "new links of \(tenant) have a new key"
+                "new unsubscribe links of \(tenant) use a new key; earlier links keep working"
             )
         }
     }
@@ -89,8 +88,7 @@ struct LinkKeyVerb: ParsableCommand {
             }
             options.register.say(
                 done,
-                "retired the link key \(id); its links can now only unsubscribe",
-                piped: "key \(id) opens links, and nothing else"
+                "retired the link key \(id); its links can now only unsubscribe"
             )
         }
     }

@@ -33,8 +33,7 @@ struct LinkSecretVerb: ParsableCommand {
             options.say(
                 done,
                 "created the link secret \(done.id); it takes effect after the next backup "
-                    + "(`quell backup --to DIR`)",
-                piped: "secret \(done.id) is used once `quell backup` has it"
+                    + "(`quell backup --to DIR`)"
             )
             options.noteUnreachedMembers(
                 "Links with this secret get 503 there until it reconnects."
@@ -73,11 +72,7 @@ struct LinkSecretVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.retireLinkSecret(id: id)
             }
-            options.say(
-                done,
-                "retired the link secret \(id); its links can now only unsubscribe",
-                piped: "keys of secret \(id) open links, and nothing else"
-            )
+            options.say(done, "retired the link secret \(id); its links can now only unsubscribe")
         }
     }
 }

@@ -62,8 +62,7 @@ struct RecoveryKeyVerb: ParsableCommand {
             }
             options.say(
                 done,
-                "new backups are encrypted for the key \(next.id); keep \(path) off the nodes",
-                piped: "backups are sealed for \(next.id): keep \(path) away from all nodes"
+                "new backups are encrypted for the key \(next.id); keep \(path) off the nodes"
             )
         }
     }
@@ -134,8 +133,7 @@ struct RecoveryKeyVerb: ParsableCommand {
             }
             options.register.say(
                 done,
-                "the recovery key \(id) can no longer sign; it still decrypts its own backups",
-                piped: "key \(id) signs no more; it opens the backups of its time"
+                "the recovery key \(id) can no longer sign; it still decrypts its own backups"
             )
             note(signed.words)
         }

@@ -4,6 +4,7 @@ import Client
 import CommandSupport
 import Foundation
 import Synchronization
+import Wire
 
 final class AllTenantsUndo: Sendable {
     /// Requests at once; each takes one of the node's 64 places for long responses.
@@ -96,18 +97,18 @@ final class AllTenantsUndo: Sendable {
     }
 
     private func printJSON(_ done: [(tenant: String, counts: Undone)], failed: [String]) {
-        let rows: [String] = done.map { (tenant: String, one: Undone) -> String in
-            JSONText.object([
-                ("tenant", .text(tenant)), ("operation", .maybe(one.operation)),
-                ("hard_bounces", .number(one.hardBounces)),
-                ("on_probation", .number(one.onProbation)), ("kept", .number(one.kept)),
-                ("outside", .number(one.outside)),
+        let rows: [JSONValue] = done.map { (tenant: String, one: Undone) -> JSONValue in
+            JSONValue(members: [
+                ("tenant", .string(tenant)), ("operation", .maybe(one.operation)),
+                ("hard_bounces", .count(one.hardBounces)),
+                ("on_probation", .count(one.onProbation)), ("kept", .count(one.kept)),
+                ("outside", .count(one.outside)),
             ])
         }
         print(
-            JSONText.object([
-                ("applied", .flag(applies)), ("tenants", .list(rows)), ("failed", .texts(failed)),
-            ])
+            JSONValue(members: [
+                ("applied", .bool(applies)), ("tenants", .array(rows)), ("failed", .texts(failed)),
+            ]).text
         )
     }
 }

@@ -17,6 +17,7 @@ import Forwarding
 import Foundation
 import FunctionProjects
 import NodeConfig
+import Wire
 
 struct Forward: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -187,12 +188,12 @@ struct Forward: ParsableCommand {
     func run() throws {
         if let confirm {
             let (count, isPlan): (Int, Bool) = try RepairFiles(state: state ?? "").confirm(confirm)
-            if json { return print(JSONText.object([("confirmed", .count(count))])) }
+            if json { return print(JSONValue(members: [("confirmed", .count(count))]).text) }
             guard isPlan else {
-                let people: String = Terminal.outputCount(count, "recipient")
+                let people: String = Terminal.count(count, "recipient")
                 return print("acknowledged \(people); the forwarder keeps trying to deliver")
             }
-            let changes: String = Terminal.outputCount(count, "change")
+            let changes: String = Terminal.count(count, "change")
             return print("confirmed \(changes); the forwarder checks and applies them")
         }
         let doors = try target.publicDoors()

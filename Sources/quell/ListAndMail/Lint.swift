@@ -6,6 +6,7 @@ import Foundation
 import Milter
 import NodeConfig
 import Token
+import Wire
 
 struct Lint: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -42,21 +43,18 @@ struct Lint: ParsableCommand {
         let findings = MessageLint.findings(in: message)
         if json {
             let rows = findings.map {
-                JSONText.object([
-                    ("field", .text($0.field)), ("text", .text($0.text)),
+                JSONValue(members: [
+                    ("field", .string($0.field)), ("text", .string($0.text)),
                 ])
             }
-            print(JSONText.object([("findings", .list(rows))]))
+            print(JSONValue(members: [("findings", .array(rows))]).text)
         } else if findings.isEmpty {
-            print(
-                "the message qualifies for an Unsubscribe button, if its DKIM signature is valid",
-                piped: "nothing stands against a button, if the signature holds"
-            )
+            print("the message qualifies for an Unsubscribe button, if its DKIM signature is valid")
         } else {
             for finding in findings {
                 let line: String = "\(finding.field) \(finding.text)"
                 let command: String = "set a URL with `quell tenant domains TENANT --public-url`"
-                print(line.replacing("set public_url", with: command), piped: line)
+                print(line.replacing("set public_url", with: command))
             }
         }
         for warning in PlaceholderLint.warnings(in: message, distance: editDistance) {

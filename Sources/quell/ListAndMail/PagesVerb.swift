@@ -7,6 +7,7 @@ import CommandSupport
 import Foundation
 import Node
 import RecipientPages
+import Wire
 
 struct PagesVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -49,7 +50,8 @@ struct PagesVerb: ParsableCommand {
 
     func run() throws {
         guard !sentences else {
-            let lines: [String] = pageSentences.map(JSONText.quoted).map { "  \($0): \($0)" }
+            let lines: [String] = pageSentences.map { JSONValue.string($0).text }
+                .map { "  \($0): \($0)" }
             return print("{\"en\": {\n\(lines.joined(separator: ",\n"))\n}}")
         }
         let tenant = try options.name()
@@ -75,13 +77,10 @@ struct PagesVerb: ParsableCommand {
         let done = try options.register.call { client throws(ClientError) in
             try client.setPages(tenant: tenant, texts: texts, words: phrases)
         }
-        options.register.say(
-            done,
-            "updated the unsubscribe pages of \(tenant)",
-            piped: "the pages of \(tenant) are set"
-        )
+        options.register.say(done, "updated the unsubscribe pages of \(tenant)")
         for key in PagesVerb.strangers(in: phrases ?? []) {
-            note("\(JSONText.quoted(key)) is on no unsubscribe page; see `quell pages --sentences`")
+            let quoted: String = JSONValue.string(key).text
+            note("\(quoted) is on no unsubscribe page; see `quell pages --sentences`")
         }
     }
 

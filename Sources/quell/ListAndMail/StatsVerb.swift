@@ -3,6 +3,7 @@
 import ArgumentParser
 import Client
 import CommandSupport
+import Wire
 
 struct StatsVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -158,11 +159,11 @@ struct StatsVerb: ParsableCommand {
         }
         .sorted { $0.order < $1.order }.map(\.row)
         if json {
-            let members: [(String, JSONText.Value)] = [
-                ("events", .list(rows.map(\.json))), ("whole_since", .maybe(wholeSince)),
+            let members: [(String, JSONValue)] = [
+                ("events", .array(rows.map(\.value))), ("whole_since", .maybe(wholeSince)),
                 ("unreached", .texts(nodes.unreached)),
             ]
-            print(JSONText.object(members))
+            print(JSONValue(members: members).text)
         } else {
             write(rows, StatsVerb.eventColumns)
             let start: String? = wholeSince.map { Terminal.words(Table.time($0), piped: $0) }

@@ -103,34 +103,23 @@ struct UndoVerb: ParsableCommand {
         if json {
             print(done.json)
         } else {
-            let bounces: String = Terminal.outputCount(done.hardBounces, "hard bounce")
-            let counts = "\(bounces) and \(done.onProbation) on probation"
+            let bounces: String = Terminal.count(done.hardBounces, "hard bounce")
             let held: String = " and \(done.onProbation) on probation (held during a mass bounce)"
             let found: String = bounces + (done.onProbation > 0 ? held : "")
             if isNone {
                 print(
                     "Nothing to remove: no hard bounce of \(domain) that a webhook or bounce "
-                        + "message reported in that period is still in effect.",
-                    piped: "no reported bounce of \(domain) stands from that time"
+                        + "message reported in that period is still in effect."
                 )
             } else if let operation = done.operation {
-                print(
-                    "removed \(found); the audit log lists this as operation \(operation)",
-                    piped: "\(counts) are taken back, operation \(operation)"
-                )
+                print("removed \(found); the audit log lists this as operation \(operation)")
             } else {
-                print(
-                    "\(found) would be removed; pass --apply to remove them",
-                    piped: "\(counts) would be taken back; nothing is changed without --apply"
-                )
+                print("\(found) would be removed; pass --apply to remove them")
             }
             if done.outside > 0 {
                 print(
                     "\(done.outside) more went on probation outside this period; widen --from "
-                        + "and --to to include them",
-                    piped:
-                        "\(done.outside) more went on probation outside this window; "
-                        + "widen it for them"
+                        + "and --to to include them"
                 )
             }
             if done.kept > 0 {
@@ -138,9 +127,7 @@ struct UndoVerb: ParsableCommand {
                     "Not removed: \(Terminal.count(done.kept, "hard bounce")) from that period, "
                         + "counted over all domains.\nThis command leaves a bounce that was added "
                         + "with `quell suppress`, the API or an import,\nor whose address had "
-                        + "bounced before. Use `quell consent --reason hard_bounce` for those.",
-                    piped: "\(done.kept) hard bounces of that time stay, of any domain: they came "
-                        + "by the API or a list, or the address had bounced on an earlier day"
+                        + "bounced before. Use `quell consent --reason hard_bounce` for those."
                 )
             }
         }
@@ -156,14 +143,14 @@ struct UndoVerb: ParsableCommand {
                 applies: apply
             )
         }
-        let blocks: String = Terminal.outputCount(done.removed, "block")
+        let blocks: String = Terminal.count(done.removed, "block")
         let replaced: String = "replaced with an unsubscribe from all marketing mail"
         if json {
             print(done.json)
         } else if source == nil {
             for row in done.sources {
                 let writer: String = row.source + (row.importID.map { " \($0)" } ?? "")
-                print("\(writer): \(Terminal.outputCount(row.count, "block"))")
+                print("\(writer): \(Terminal.count(row.count, "block"))")
             }
             note(
                 done.sources.isEmpty
@@ -181,7 +168,7 @@ struct UndoVerb: ParsableCommand {
             )
         }
         if !json, done.kept > 0 {
-            let kept: String = Terminal.outputCount(done.kept, "remains", "remain")
+            let kept: String = Terminal.count(done.kept, "remains", "remain")
             print("\(kept), because another source may also have blocked the recipient")
         }
         if source == nil ? done.sources.isEmpty : done.removed == 0 { finish(.no) }
@@ -192,14 +179,13 @@ struct UndoVerb: ParsableCommand {
         let done = try target.publicDoors().call(limits: limits) { client throws(ClientError) in
             try client.undo(tag: tag, from: from, to: to, applies: apply)
         }
-        let optOuts: String = Terminal.outputCount(done.removed, "page opt-out")
+        let optOuts: String = Terminal.count(done.removed, "page opt-out")
         if json {
             print(done.json)
         } else if done.removed == 0 {
             print(
                 "Nothing to remove: the campaign \(tag) has no removable opt-out in that period.\n"
-                    + "This command only removes opt-outs that were made on an unsubscribe page.",
-                piped: "no page opt-out of \(tag) from that time can be removed"
+                    + "This command only removes opt-outs that were made on an unsubscribe page."
             )
         } else if let operation = done.operation {
             print("removed \(optOuts), operation \(operation)")
@@ -208,7 +194,7 @@ struct UndoVerb: ParsableCommand {
             print("\(optOuts) would be removed; pass --apply to remove them")
         }
         if !json, done.kept > 0 {
-            let kept: String = Terminal.outputCount(done.kept, "remains", "remain")
+            let kept: String = Terminal.count(done.kept, "remains", "remain")
             print("\(kept), because the recipient may also have opted out another way")
         }
         if done.removed == 0 { finish(.no) }

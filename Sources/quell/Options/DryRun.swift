@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandSupport
+import Wire
 
 struct DryRun: ParsableArguments {
     @Flag(name: .customLong("dry-run"), help: "Print the effect, and change nothing.")
@@ -10,7 +11,8 @@ struct DryRun: ParsableArguments {
     /// Prints the effect, which is worded as for `Confirmation`.
     static func report(_ effect: String, isJSON: Bool) {
         let text: String = effect.replacing(" will ", with: " would ")
-        let json: String = JSONText.object([("dry_run", .flag(true)), ("effect", .text(text))])
+        let json: String = JSONValue(members: [("dry_run", .bool(true)), ("effect", .string(text))])
+            .text
         print(isJSON ? json : "\(text)\nNothing was changed (dry run).")
     }
 }

@@ -89,16 +89,11 @@ extension KeyVerb {
             let done: Changed = try options.register.call { client throws(ClientError) in
                 try client.setKeyLimits(tenant: tenant, name: name, changes)
             }
-            let words: [String] = changes.map { "\($0.name) is \($0.value ?? "not set")" }
             let plain: [String] = changes.map { change in
                 let label: String = change.name == "expires" ? "expiry" : "rate limit"
                 return change.value.map { "\(label) set to \($0)" } ?? "\(label) removed"
             }
-            options.register.say(
-                done,
-                "key \(name): \(plain.joined(separator: ", "))",
-                piped: "key \(name): \(words.joined(separator: ", "))"
-            )
+            options.register.say(done, "key \(name): \(plain.joined(separator: ", "))")
         }
     }
 }

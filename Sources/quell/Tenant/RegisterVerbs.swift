@@ -18,16 +18,13 @@ struct RegisterOptions: ParsableArguments {
     }
 
     /// The effect of deleting a tenant, stream or topic.
-    func deletion(of subject: String, until undo: String = "add it again") throws(Failure) -> String
-    {
-        try call { client throws(ClientError) in try client.canRestoreDeletions() }
-            ? "This will delete \(subject). Checks that name it will fail until you \(undo)."
-            : "This will permanently delete \(subject). Checks that name it will fail."
+    func deletion(of subject: String, until undo: String = "add it again") -> String {
+        "This will delete \(subject). Checks that name it will fail until you \(undo)."
     }
 
-    /// Says what was done; `piped` is the released wording, if that differs.
-    func say(_ changed: Changed, _ line: String, piped: String? = nil) {
-        print(json ? changed.json : Terminal.words(line, piped: piped ?? line))
+    /// Says what was done.
+    func say(_ changed: Changed, _ line: String) {
+        print(json ? changed.json : line)
     }
 
     /// Names the members that cannot have the setting that was just written; never waits for them.
@@ -128,7 +125,7 @@ extension Changed {
     }
 
     /// Also true of an item that existed before.
-    static var ready: String { Terminal.words("ready to use", piped: "there") }
+    static let ready: String = "ready to use"
 }
 
 struct TenantVerb: ParsableCommand {
@@ -252,20 +249,18 @@ struct TenantVerb: ParsableCommand {
         func run() throws {
             let erasure: String =
                 "This will permanently delete the tenant \(name), and erase its recipients' "
-                + "consent evidence, external IDs and history."
-                + Terminal.words(" Its branding and functions are deleted too.", piped: "")
-            func effect() throws -> String {
-                try erase
-                    ? erasure : options.deletion(of: "the tenant \(name)", until: "restore it")
-            }
+                + "consent evidence, external IDs and history. Its branding and functions are "
+                + "deleted too."
+            let effect: String =
+                erase ? erasure : options.deletion(of: "the tenant \(name)", until: "restore it")
             if dryRun.isOn {
                 let rows: [ResponseRow] = try options.rows("tenants", at: "/v1/tenants").rows
                 guard rows.contains(where: { $0["name"] == name }) else {
                     throw Failure.unknown("tenant", named: name)
                 }
-                return DryRun.report(try effect(), isJSON: options.json)
+                return DryRun.report(effect, isJSON: options.json)
             }
-            try confirmation.require(try effect(), on: options.target, typing: name)
+            try confirmation.require(effect, on: options.target, typing: name)
             let done = try options.call { client throws(ClientError) in
                 try erase ? client.eraseTenant(name) : client.removeTenant(name)
             }
@@ -274,11 +269,7 @@ struct TenantVerb: ParsableCommand {
                 + "`quell tenant list` shows `erased` when a node has finished"
             if let warning = done.warning { note("warning: \(Terminal.column(warning))") }
             if erase { return options.say(done, erasing) }
-            options.say(
-                done,
-                "deleted the tenant \(name); its suppression records are kept",
-                piped: "tenant \(name) is ended; nothing was lifted"
-            )
+            options.say(done, "deleted the tenant \(name); its suppression records are kept")
         }
     }
 }
@@ -367,21 +358,19 @@ struct StreamVerb: ParsableCommand {
 
         func run() throws {
             let tenant = try options.name()
-            func effect() throws -> String {
-                try options.register.deletion(of: "the stream \(tenant)/\(name)")
-            }
+            let effect: String =
+                options.register.deletion(of: "the stream \(tenant)/\(name)")
             if dryRun.isOn {
                 try options.require(stream: name)
-                return DryRun.report(try effect(), isJSON: options.register.json)
+                return DryRun.report(effect, isJSON: options.register.json)
             }
-            try confirmation.require(try effect(), on: options.register.target, typing: name)
+            try confirmation.require(effect, on: options.register.target, typing: name)
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeStream(tenant: tenant, name: name)
             }
             options.register.say(
                 done,
-                "deleted the stream \(name); its suppression records are kept",
-                piped: "stream \(name) is ended; nothing was lifted"
+                "deleted the stream \(name); its suppression records are kept"
             )
         }
     }

@@ -6,6 +6,7 @@ import CommandSupport
 import Foundation
 import Glibc
 import SettingsFile
+import Wire
 
 struct SettingsVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -88,7 +89,6 @@ struct SettingsVerb: ParsableCommand {
                 (client, try StoredSettings(from: client, tenant: tenant, for: wanted))
             }
             var plan = try SettingsPlan(from: stored, to: wanted, prunes: prune)
-            try plan.requireSupport(of: client)
             try plan.measureDeletions(with: client)
             let lines: [String] = plan.lines
             if !options.json { for line in lines { print(line) } }
@@ -117,11 +117,11 @@ struct SettingsVerb: ParsableCommand {
                 try plan.apply(to: client)
             }
             guard !options.json else {
-                let members: [(String, JSONText.Value)] = [
-                    ("dry_run", .flag(dryRun)), ("changes", .list(plan.json)),
+                let members: [(String, JSONValue)] = [
+                    ("dry_run", .bool(dryRun)), ("changes", .array(plan.json)),
                     ("kept", .texts(plan.kept)),
                 ]
-                return print(JSONText.object(members))
+                return print(JSONValue(members: members).text)
             }
             let count: String = lines.count == 1 ? "1 change" : "\(lines.count) changes"
             let outcome: String = dryRun ? "\(count) to apply (dry run)" : "\(count) applied"
@@ -144,7 +144,7 @@ struct SettingsVerb: ParsableCommand {
                 ($0.hasSuffix("store_addresses") ? "addresses" : "older history") + " (\($0))"
             }
             let actions: [(String, [String])] = [
-                (plan.deletesPermanently ? "permanently delete" : "delete", plan.deleted),
+                ("delete", plan.deleted),
                 ("permanently delete", lost),
                 ("permanently turn on", plan.permanent),
                 ("restore", plan.restoredTenants.map { "\($0) with its API keys" }),
@@ -156,9 +156,7 @@ struct SettingsVerb: ParsableCommand {
                 throw Failure(.usage, "nothing was changed; pass --yes to \(what)")
             }
             var lines: [String] = ["This will \(what)."]
-            if plan.deletesPermanently {
-                lines.append("Checks that name them will fail; their names cannot be used again.")
-            } else if !plan.deleted.isEmpty {
+            if !plan.deleted.isEmpty {
                 lines.append("Checks that name them will fail until you add them again.")
             }
             try Confirmation.ask(lines, on: options.target)

@@ -48,15 +48,12 @@ struct SoftBouncesVerb: ParsableCommand {
         guard let days = rule.windowDays else {
             return print(
                 "\(name) has no limit on soft bounces: each one stops marketing mail for 14 "
-                    + "days",
-                piped: "soft bounces of \(name) always expire after 14 days"
+                    + "days"
             )
         }
         print(
             "\(name) permanently stops marketing mail to a recipient who soft-bounces on "
-                + "\(rule.count) different days within \(days) days",
-            piped:
-                "soft bounces on \(rule.count) of \(days) days stop the marketing mail of \(name)"
+                + "\(rule.count) different days within \(days) days"
         )
     }
 }

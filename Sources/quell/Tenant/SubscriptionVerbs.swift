@@ -60,8 +60,7 @@ struct SetStream: ParsableCommand {
         if let essential {
             let tenant: String = try labels.options.name()
             let done: Changed = try labels.options.register.call { client throws(ClientError) in
-                try client.requireEssentialStreams()
-                return try client.setEssential(tenant: tenant, stream: name, essential)
+                try client.setEssential(tenant: tenant, stream: name, essential)
             }
             if essential { labels.options.warnOfTopics(ifEssential: name, of: tenant) }
             if labels.isEmpty { return labels.options.register.say(done, "updated \(name)") }

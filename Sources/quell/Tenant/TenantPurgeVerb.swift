@@ -50,13 +50,7 @@ struct TenantPurgeVerb: ParsableCommand {
     }
 
     private func progress() throws(Failure) -> TenantPurge {
-        let state: TenantPurge? = try options.call { client throws(ClientError) in
-            try client.purgeProgress(of: name)
-        }
-        guard let state else {
-            throw Failure(.usage, "this node's release cannot purge a tenant; upgrade the cluster")
-        }
-        return state
+        try options.call { client throws(ClientError) in try client.purgeProgress(of: name) }
     }
 
     private func purge(isDryRun: Bool) throws(Failure) -> TenantPurge {

@@ -74,9 +74,8 @@ struct TopicVerb: ParsableCommand {
 
         func run() throws {
             let tenant = try options.name()
-            func effect() throws -> String {
-                try options.register.deletion(of: "the topic \(tenant)/\(stream)/\(name)")
-            }
+            let effect: String =
+                options.register.deletion(of: "the topic \(tenant)/\(stream)/\(name)")
             if dryRun.isOn {
                 try options.require(stream: stream, orDeleted: false)
                 let rows = try options.register.rows("topics", at: "/v1/topics", tenant: tenant)
@@ -84,16 +83,15 @@ struct TopicVerb: ParsableCommand {
                 guard rows.contains(where: { $0["name"] == name && $0["stream"] == stream }) else {
                     throw Failure.unknown("topic", named: name)
                 }
-                return DryRun.report(try effect(), isJSON: options.register.json)
+                return DryRun.report(effect, isJSON: options.register.json)
             }
-            try confirmation.require(try effect(), on: options.register.target, typing: name)
+            try confirmation.require(effect, on: options.register.target, typing: name)
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeTopic(tenant: tenant, stream: stream, name: name)
             }
             options.register.say(
                 done,
-                "deleted the topic \(name); its suppression records are kept",
-                piped: "topic \(name) is ended; nothing was lifted"
+                "deleted the topic \(name); its suppression records are kept"
             )
         }
     }

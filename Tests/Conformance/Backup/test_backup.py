@@ -161,22 +161,6 @@ def test_snapshots_and_a_survivor(fresh, tmp_path):
     assert decisions(first, [address()]) == {"unknown"}
 
 
-def test_a_hold_names_who_does_not_know_it(fresh):
-    """Nodes of 0.1.0 go on to allow, so whoever holds must stop them."""
-    two = fresh(nodes=2, release=2)
-    first = two.node
-    first.stop()
-    first.run()
-    hands = admin(first, two.admin_key)
-
-    def linked():
-        rows = json.loads(quell("upgrade", "status", "--json", env=hands).stdout)["members"]
-        return [row["runs"] for row in rows if row["name"] == "n2"] == [2]
-    eventually(linked, "both releases are linked", every=0.2)
-    held = quell("recover", "hold", env=hands)
-    assert held.returncode == 0 and "stop these first: n2;" in held.stdout, held
-
-
 @pytest.fixture(scope="module")
 def backup(cluster, tmp_path_factory):
     """A backup of the shared node, which has some marks by now."""

@@ -58,7 +58,7 @@ def test_old_copies(fresh):
     for node in nodes:
         eventually(lambda node=node: named(node) == "quell voters replace n2", "replace is named")
         told = run(node, "recover")
-        assert (told.returncode, told.stdout) == (0, "nothing waits to be accepted\n"), told
+        assert (told.returncode, told.stdout) == (0, "No recovery is waiting to be accepted.\n")
         for advice in told.stderr, run(node, "doctor").stdout:
             assert "quell voters replace n2" in advice and "recover hold" not in advice
 
@@ -118,7 +118,8 @@ def test_a_moved_replica_and_a_corrected_clock(fresh, tmp_path):
     alive(second, clock.env | {"QUELL_MAX_OFFLINE_ACTION": "hold"})
     eventually(lambda: "offline for long" in why_unready(second), "the restart looks long")
     eventually(lambda: "start or reconnect n1;" in run(third, "doctor").stdout, "n1 is named")
-    eventually(lambda: "\nstart all voters\n" in run(third, "recover").stdout, "the lease ends")
+    eventually(lambda: "\nNext: start or reconnect n1;" in run(third, "recover").stdout,
+               "the lease ends")
     clock.set_ahead(0)
     for node in second, third:
         node.wait_ready()

@@ -58,7 +58,8 @@ def test_a_chain_is_restored_and_its_hole_is_named(fresh, tmp_path):
         assert done.returncode == 1 and f"{made} is missing" in done.stderr, done
     done = restore(folder, into="hole")
     assert done.returncode == 2 and f"{made} is missing" in done.stderr, done
-    assert f"opt-outs from {full_moment} on" in done.stdout and "restored 53 marks" in done.stdout
+    assert f"opt-outs made after {full_moment[:19].replace('T', ' ')} UTC" in done.stdout
+    assert "restored 53 suppression records" in done.stdout
     assert backed_up(one, "--to", folder, "--increment")[2] == "53 marks changed", "over the hole"
     assert restore(folder, into="closed").returncode == 0, "the new increment closes the gap"
     newest = max(folder.glob("*-increment.qbk"))

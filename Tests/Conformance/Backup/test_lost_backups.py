@@ -63,7 +63,7 @@ def test_lost_backups_are_reported_and_replaced(fresh, tmp_path):
         eventually(lambda: made() > before + 1, f"another backup after {harm.__name__}")
         done = quell("restore", folder, "--data", f"{folder}-data", "--keys", f"{folder}-keys",
                      "--recovery-key", one.dir / RECOVERY)
-        assert done.returncode == 0 and "restored 1 marks" in done.stdout, done
+        assert done.returncode == 0 and "restored 1 suppression record " in done.stdout, done
         eventually(is_reported, "the finding", every=0.3)
 
     for harm in (delete, truncate, extend, overwrite, overwrite_body):

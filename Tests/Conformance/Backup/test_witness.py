@@ -51,7 +51,7 @@ def import_before_accepting(nodes):
         peer["state"] == "alive" for peer in node.status()["peers"]) >= len(nodes) - 1
         for node in nodes), "all are there")
     eventually(lambda: run(first, "recover", "hold").returncode == 0, "held", every=0.2)
-    assert "CLOSED" in run(first, "recover").stdout
+    assert "PAUSED" in run(first, "recover").stdout
     key = run(first, "key", "add", "catch-up", "--tenant", "demo", "--scopes", "import")
     assert key.returncode == 0, key
     done = quell("import", "-", "--stream", "marketing", stdin=listed,

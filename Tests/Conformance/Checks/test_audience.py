@@ -42,7 +42,7 @@ def test_an_audience_is_split(api, tmp_path):
     assert (told["may_send"], told["must_not"], told["ask_again"], told["rejected"]) == (
         11_987, 13, 0, 1)
     again, _ = split(api.node.cluster, into / NAMES[0], tmp_path / "once more")
-    assert again.returncode == 0 and again.stdout.startswith("11987 may be sent, 0 must not")
+    assert again.returncode == 0 and again.stdout.startswith("11987 allowed, 0 denied")
     lines = quell("check", "--file", into / NAMES[1], "--stream", "marketing", "--topic", "news",
                   "--cluster", api.node.cluster.file)
     assert lines.returncode == 1 and f"deny\t{people[0]}\tlist" in lines.stdout

@@ -88,7 +88,8 @@ def test_replace_returns_once_the_node_has_a_lease(three):
     restart_empty(three)
     done = voters(three, "replace", "n2")
     status = three.node.status()
-    assert (done.returncode, done.stdout) == (0, "n2 is bound to n2, which catches up now\n")
+    assert (done.returncode, done.stdout) == (
+        0, "the new n2 replaces the voter n2, and votes once it has caught up\n")
     assert status["lease"]["valid"] or "not all nodes are ready yet" in done.stderr, status
     assert listing(three)["confirmed"] or "not all nodes are ready yet" in done.stderr
 

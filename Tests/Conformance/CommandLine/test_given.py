@@ -111,7 +111,7 @@ def test_deployer_key_from_elsewhere(verb, tmp_path):
     said = {
         verb("deployer", "add", word, stdin=stdin).stdout
         for word, stdin in ((file, ""), (f"@{file}", ""), ("-", file.read_text()))}
-    assert len(said) == 1 and said.pop().endswith(" may deploy\n")
+    assert len(said) == 1 and said.pop().endswith(" may now sign functions\n")
 
 
 def test_cluster_key_from_standard_input(tmp_path):

@@ -1,4 +1,4 @@
-"""Everyday commands print tables and plain words at a terminal, and released lines in a pipe."""
+"""Everyday commands print tables and plain words at a terminal, and stable rows in a pipe."""
 
 import datetime
 import json
@@ -10,7 +10,7 @@ import pytest
 from backups import RECOVERY, backed_up, restored
 from cluster import Cluster, eventually, quell
 from dark import admin, alive
-from releases import RELEASED, needs_released, released_format
+from releases import RELEASED, needs_released
 from terminal import at_terminal
 
 NEWS = "--stream marketing --topic news"
@@ -93,7 +93,7 @@ def test_at_a_terminal(fresh):
 
 @needs_released
 def test_in_a_pipe(fresh):
-    """Standard output and exit codes are the release's, apart from IDs and times."""
+    """Tab-separated rows and exit codes are the release's, apart from IDs and times."""
     def session(name, program):
         def run(*words, cwd):
             done = quell(*words, cwd=cwd, program=program)
@@ -101,7 +101,7 @@ def test_in_a_pipe(fresh):
         for code, text in play(fresh(name=name), run):
             for pattern, word in VARIES:
                 text = re.sub(pattern, word, text)
-            yield code, text
+            yield code, [line for line in text.splitlines() if "\t" in line]
 
     different = {}
     for (command, part), ours, theirs in zip(
@@ -112,8 +112,22 @@ def test_in_a_pipe(fresh):
     assert not different, json.dumps(different, indent=1)
 
 
-# Releases before 0.3.0 lack some of these commands.
-test_in_a_pipe.__test__ = not RELEASED.exists() or released_format() >= 4
+def test_a_sentence_has_one_wording(fresh):
+    """A pipe gets the sentences that a terminal shows."""
+    sentences = {
+        "tenant add acme", "tenant rm acme", "topic rm outages --stream alerts", "recover",
+        "stream rm alerts", f"suppress ada@example.com {NEWS} --ref 17",
+        f"import list.csv {NEWS} --dry-run", f"import list.csv {NEWS}",
+        f"consent eve@example.com {NEWS} --method phone", f"undo --tag sale {PERIOD}"}
+
+    def piped(*words, cwd):
+        done = quell(*words, cwd=cwd)
+        return done.returncode, done.stdout
+    for (command, part), (_, text) in zip(EVERYDAY, play(fresh(), piped), strict=True):
+        if command in sentences:
+            sentences.remove(command)
+            assert part in text, command
+    assert not sentences
 
 
 @pytest.fixture(scope="module")
@@ -200,7 +214,6 @@ def test_the_hint_for_a_domain_rule_says_that_it_affects_everyone(fresh):
 
 
 def test_one_of_a_kind_is_singular(fresh, tmp_path):
-    """A pipe keeps the released plural."""
     cluster = ("--cluster", fresh().file)
     (tmp_path / "list.csv").write_text("email\nada@example.com\nnobody\n")
     for command, *parts in [
@@ -210,7 +223,7 @@ def test_one_of_a_kind_is_singular(fresh, tmp_path):
         _, shown = at_terminal(*command.split(), *cluster, cwd=tmp_path)
         assert all(part in shown for part in parts), shown
     piped = quell(*f"import list.csv {NEWS} --dry-run".split(), *cluster, cwd=tmp_path).stdout
-    assert "1 people would be suppressed: 1 for import; 1 rows rejected" in piped
+    assert "1 person would be suppressed: 1 with the reason import; 1 row rejected" in piped
 
 
 @pytest.mark.parametrize("count, note", [
@@ -230,7 +243,7 @@ def test_restore_counts_suppression_records(fresh, tmp_path):
     _, shown = at_terminal(*words, "--data", "one", "--keys", "keys1", cwd=tmp_path)
     assert "restored 1 suppression record to one" in shown
     piped = quell(*words, "--data", "two", "--keys", "keys2", cwd=tmp_path).stdout
-    assert "restored 1 marks to two" in piped
+    assert "restored 1 suppression record to two" in piped
 
 
 def test_recovery_in_plain_words(fresh, tmp_path):
@@ -242,7 +255,7 @@ def test_recovery_in_plain_words(fresh, tmp_path):
     restored(cluster, cluster.node, backup, tmp_path / "keys")
     alive(cluster.node)
     env = admin(cluster.node, cluster.admin_key)
-    eventually(lambda: "CLOSED" in quell("recover", env=env).stdout, "the restored node")
+    eventually(lambda: "PAUSED" in quell("recover", env=env).stdout, "the restored node")
     _, shown = at_terminal("recover", env=env)
     assert "PAUSED: no check returns allow" in shown and "suspended until you accept" in shown
     _, shown = at_terminal("recover", "accept", env=env)

@@ -70,6 +70,13 @@ def test_the_starter_changes_no_tenant_that_is_in_use(one: Cluster, tenant: str)
     problem(post(one, "/v1/tenants", name=tenant + "-gone", starter=True, restore=True), 409)
 
 
+def test_adding_an_essential_stream_prints_the_response(one: Cluster, tenant: str) -> None:
+    run(one, "tenant", "add", tenant)
+    done = run(one, "stream", "add", "login", "--tenant", tenant, "--class", "transactional",
+               "--essential", "--json")
+    assert json.loads(done.stdout)["essential"] is True
+
+
 def test_creating_a_stream_honours_essential(one: Cluster, tenant: str) -> None:
     """No repeat removes the setting, and a refusal creates no stream."""
     run(one, "tenant", "add", tenant)

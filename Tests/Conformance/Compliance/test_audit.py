@@ -161,7 +161,7 @@ def test_nothing_doubtful_passes(cluster, tmp_path):
                  '5: no node knows the stream and topic "marketing:summer sale"'):
         assert f"line {said}" in done.stderr
     assert "line 4\t" in quell(*flags, "--zone", "UTC", stdin=text).stdout
-    assert "0 after an opt-out" in quell(*flags, "--zone", "+02:00", stdin=text).stdout
+    assert "; 0 sent more than" in quell(*flags, "--zone", "+02:00", stdin=text).stdout
     assert quell(*flags, stdin="to,sent\n").returncode == 2
     for clock, code in (("09:00", 0), ("11:00", 1)):
         apart = f"to,date,time\n{reader},2026-07-01,{clock}\n"

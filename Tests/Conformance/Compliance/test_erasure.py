@@ -39,14 +39,14 @@ def test_nothing_is_left(fresh, tmp_path):
 
     done = quell("erase", reader, "--out", tmp_path / "certificate", "--cluster", three.file)
     assert done.returncode == 2 and "not yet certified by n3" in done.stderr, done
-    assert "erased on n1, n2:" in done.stdout
+    assert "Erased on n1, n2." in done.stdout
     since = api.check(reader)["since"]
     assert one_click(three.node, link["links"][0]["token"]).status == 200, "a link has the ref"
     away.run()
     done = quell("erase", reader, "--out", tmp_path / "certificate", "--cluster", three.file)
     assert done.returncode == 0 and api.check(reader)["since"] == since, done
     checked = verify((tmp_path / "certificate").read_text(), public_key(three))
-    assert checked.returncode == 0 and "erased on n1, n2, n3:" in checked.stdout, checked
+    assert checked.returncode == 0 and "Erased on n1, n2, n3." in checked.stdout, checked
     assert not any(word in checked.stdout for word in PLAIN)
     for word, whom in (("erase", reader), ("erase", other), ("report", other)):
         again = quell(word, whom, "--out", tmp_path / "certificate", "--cluster", three.file)
@@ -131,9 +131,9 @@ def test_an_erasure_of_the_release_before(fresh):
             writing.put(key, sealed(key, bytes(8) + told), db=evidence)
     one.node.run()
     text = quell("report", reader, "--cluster", one.file).stdout
-    assert PLAIN[1] in text and "not carried out on every node: run `quell erase`" in text
+    assert PLAIN[1] in text and "not complete on every node. Run `quell erase`" in text
     done = quell("erase", reader, "--cluster", one.file)
-    assert done.returncode == 0 and "erased on n1:" in done.stdout, done
+    assert done.returncode == 0 and "Erased on n1." in done.stdout, done
     one.node.stop()
     assert rows(one.node.data, digest) == []
 
@@ -157,4 +157,4 @@ def test_who_comes_back_is_kept_again(api, node, cluster):
     assert done.returncode == 2 and "1 could not be judged" in done.stdout, done
     assert audit(told["whole_since"]).returncode == 0
     text = quell("report", reader, "--cluster", cluster.file).stdout
-    assert "the first opt-out that is still known" in text and "may be gone" in text
+    assert "The first opt-out that is still known" in text and "may be gone" in text

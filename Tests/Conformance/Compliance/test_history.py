@@ -87,7 +87,7 @@ def test_command_joins_what_nodes_saw(three):
     assert [line["event"] for line in told["history"]] == ["suppressed", "lifted"] * 2
     assert told["unreached"] == [] and told["whole_since"]
     text = quell("show", reader, "--history", "--cluster", three.file).stdout
-    assert "by api\tlifted 2" in text and "every change since" in text
+    assert "by api\tlifted 2" in text and "The history is complete since" in text
 
 
 def test_a_repeated_opt_out_keeps_its_start(three):

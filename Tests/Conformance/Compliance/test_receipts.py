@@ -112,7 +112,8 @@ def test_the_regulators_question(three, tmp_path):
     assert api.consent(reader, api.ids(reader), method="phone").status == 200
     done = quell("report", reader, "--out", file, "--cluster", three.file)
     assert done.returncode == 0, done
-    assert f"the first opt-out is of {since}; 1 of 1 were lifted" in done.stdout
+    assert f"The first opt-out was at {since[:19].replace('T', ' ')} UTC." in done.stdout
+    assert "Of 1 suppression in the history, 1 no longer applies" in done.stdout
     assert '"method":"phone"' in done.stdout and "by n1, n2, n3" in done.stdout
     offline = verify(file.read_text(), public_key(three))
     assert offline.returncode == 0, offline
@@ -121,7 +122,7 @@ def test_the_regulators_question(three, tmp_path):
     saved = "\ufeff" + file.read_text().replace("\n", "\r\n")
     assert verify(saved, public_key(three)).stdout == offline.stdout, "as an editor saves it"
     part = verify("\n".join(file.read_text().split()[:2]), public_key(three))
-    assert part.returncode == 2 and "may lack what n3 knows" in part.stdout
+    assert part.returncode == 2 and "no up-to-date statement from n3." in part.stdout
 
     api.suppress(reader)
     again = quell("report", reader, "--cluster", three.file).stdout

@@ -30,7 +30,7 @@ def test_only_what_has_ended_goes(fresh, tmp_path):
     api.suppress(late)
     assert api.consent(young, api.ids(young)).status == 200
     assert len(events(one.node, back)) == 4
-    assert "gone by" not in seal(one, ledger, env=clock)
+    assert "deleted by a retention rule" not in seal(one, ledger, env=clock)
 
     clock = later(one, 31, tmp_path)
     eventually(lambda: events(one.node, back) == ["lifted"], "the consent in force alone")
@@ -44,7 +44,7 @@ def test_only_what_has_ended_goes(fresh, tmp_path):
     done = quell("audit", "--sent", "-", "--stream", "marketing", "--cluster", one.file, stdin=sent)
     assert done.returncode == 2 and "may have expired" in done.stderr, done
     seal(one, ledger, code=1)  # by the sealer's own clock it is too early
-    assert "gone by `quell retention`: 12" in seal(one, ledger, env=clock)
+    assert "deleted by a retention rule: 12" in seal(one, ledger, env=clock)
     assert "unsubscribe=30d" in quell("trail", "--cluster", one.file).stdout
 
 

@@ -36,7 +36,7 @@ def test_one_changed_byte_is_found(three, tmp_path):
     """On one node, by somebody who can work out checksums; and so is what is gone or backdated."""
     ledger, victim = tmp_path / "ledger", three.nodes[2]
     digests = [lifted(three)[1] for _ in range(5)]
-    assert "seal 1 has the head" in seal(three, ledger)
+    assert "Added checkpoint 1 to" in seal(three, ledger)
     victim.stop()
     assert "not read: n3" in seal(three, ledger, "--check", code=2)
     edit(victim, b"history", digests[0], flipped(3))    # when they opted out
@@ -72,10 +72,11 @@ def test_what_may_go_is_no_finding(fresh, tmp_path):
             assert quell("erase", erased, "--cluster", one.file).returncode == 0
         assert stated(one.node, often)["history"]
         text = seal(one, ledger)
-    assert "4 erased; findings: 0" in text
+    assert "since the last checkpoint: 4." in text and "No tampering found" in text
     assert api.consent(often, api.ids(often)).status == 200
     assert len(stated(one.node, often)["history"]) == 34
-    assert "0 erased; findings: 0" in seal(one, ledger)
+    text = seal(one, ledger)
+    assert "since the last checkpoint: 0." in text and "No tampering found" in text
     assert len(stated(one.node, listed)["history"]) == 3
 
 
@@ -113,7 +114,7 @@ def test_no_opt_out_ends_unseen(fresh, tmp_path):
     assert found == {(kind, f"person {digests[nth]}") for kind, nth in (
         ("lifted", 0), ("lifted", 1), ("missing", 1), ("missing", 2))}, text
     seal(one, ledger, "--accept")
-    assert "findings: 0" in seal(one, ledger, "--check")
+    assert "no new mismatch" in seal(one, ledger, "--check")
 
 
 def test_the_head_is_told(fresh, tmp_path):

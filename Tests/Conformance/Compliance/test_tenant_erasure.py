@@ -49,7 +49,7 @@ def test_a_whole_tenant(fresh, tmp_path):
         eventually(lambda node=node: is_erased(node), node.name, every=0.1)
     assert "\tdeleted\terased" in run(three, "tenant", "list")
     assert "erasure of tenant demo" in run(three, "trail")
-    assert "findings: 0" in seal(three, tmp_path / "ledger")
+    assert "No tampering found" in seal(three, tmp_path / "ledger")
     assert other.marks(reader)[0]["ref"] == "kept"
     for node in three.nodes:
         node.stop()

@@ -66,7 +66,7 @@ def test_refusals_and_effects(fresh: Callable[..., Cluster], tmp_path: Path) -> 
     entries = admin(one, one.node, path="/v1/trail").json()["acts"]
     assert [(entry["by"], entry["what"]) for entry in entries if "purge" in json.dumps(entry)] == [
         ("admin first", f"purged the tenant demo ({tenant_id('demo').hex()})")]
-    assert "findings: 0" in seal(one, tmp_path / "ledger")
+    assert "No tampering found" in seal(one, tmp_path / "ledger")
 
 
 def test_backups_and_restores(fresh: Callable[..., Cluster], tmp_path: Path) -> None:

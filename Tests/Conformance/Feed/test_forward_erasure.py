@@ -142,7 +142,7 @@ def test_nothing_is_left_with_readers_running(fresh, forwarders):
     assert len(sealed) == 2, "the ID and the evidence"
 
     done = quell("erase", reader, "--cluster", three.file)
-    assert done.returncode == 0 and "erased on n1, n2, n3" in done.stdout, done
+    assert done.returncode == 0 and "Erased on n1, n2, n3" in done.stdout, done
     for until in streams:
         until('"reason":"erasure"')
     assert one_click(three.node, link["links"][0]["token"]).status == 200, "the link has the ID"

@@ -100,13 +100,13 @@ def test_another_message_is_no_other_version(three, tmp_path):
 
 
 def test_a_banned_check_leaves_the_built_in(three, tmp_path):
-    """Where no version is left, what the nodes came with serves."""
+    """Where no version is left, now runs what the nodes came with."""
     reader = address()
     digest = deploy(three, check_function(
         tmp_path, "        _ = item\n        return .deny"))["digest"]
     assert Api(three.node).decision(reader) == "deny"
     text = fn(three, "ban", digest)
-    assert "is banned" in text and "what the nodes came with serves" in text, text
+    assert "is banned" in text and "now runs what the nodes came with" in text, text
     for node in three.nodes:
         eventually(lambda node=node: Api(node).decision(reader) == "allow", "the built-in")
 
@@ -117,7 +117,7 @@ def test_what_the_configuration_put_there(tmp_path):
         module = function(cluster.node, "unsubscribe")
         assert module["source"] == "deployed" and module["generation"] == 0
         text = fn(cluster, "ban", module["digest"][:12])
-        assert "unsubscribe" in text and "what the nodes came with serves" in text, text
+        assert "unsubscribe" in text and "now runs what the nodes came with" in text, text
         eventually(lambda: function(cluster.node, "unsubscribe")["source"] == "built-in", "the end")
         cluster.node.stop()
         cluster.node.run()

@@ -348,7 +348,7 @@ def test_check_file_takes_attributes_from_columns(four: Cluster, tmp_path: Path)
     out = tmp_path / "out"
     for file in ("list.csv", "list.json"):
         done = check(file, *columns, "--into", out)
-        assert done.returncode == 2 and done.stdout.startswith("300 may be sent, 600 must"), done
+        assert done.returncode == 2 and done.stdout.startswith("300 allowed, 600 denied"), done
         assert f"300 postponed by the rule {law}: missing_attribute:country" in done.stderr
         assert (out / "may-send.txt").read_text() == "ann@example.com\n" * 300
         assert (out / "must-not.txt").read_text() == "=uwe@example.com\nkid@example.com\n" * 300
@@ -679,13 +679,13 @@ def test_a_batch_that_outlasts_the_staleness_bound(
         assert unfinished and not any(batch.result() for batch in unfinished)
 
 
-def test_piped_output_of_an_old_rule_is_unchanged(four: Cluster, tmp_path: Path) -> None:
-    """The response names the rule all the same."""
+def test_a_piped_row_omits_the_rule_check(four: Cluster, tmp_path: Path) -> None:
+    """JSON and the response name the rule all the same."""
     deploy(four, rule(tmp_path, "check", by_word(old='"deny"'), "sees: [address]"))
     one = address("old")
     words = ("check", one, "--stream", "marketing", "--cluster", four.file)
     assert quell(*words).stdout == f"deny\t{one}\n"
-    assert "rule" not in quell(*words, "--json").stdout
+    assert json.loads(quell(*words, "--json").stdout)["results"][0]["rule"] == "check"
     assert ask(four.node, four.api_key, [one]) == [("deny", "check", None)]
     run("rm", "check", "--cluster", four.file)
 

@@ -300,7 +300,8 @@ def test_export_comes_back(fresh, tmp_path):
     assert len(marks.read_text().splitlines()) == 5
 
     again = quell("import", marks, "--cluster", cluster.file)
-    assert again.returncode == 0 and "0 newly suppressed, 4 already, 0 rejected" in again.stdout
+    assert again.returncode == 0, again
+    assert "0 newly suppressed, 4 already suppressed, 0 rejected" in again.stdout
     assert {reader: proof(api, reader) for reader in proofs} == proofs, "a list is no click"
 
     cluster.node.stop()
@@ -309,7 +310,8 @@ def test_export_comes_back(fresh, tmp_path):
     cluster.node.run()
     assert api.decision(news) == "allow"
     back = quell("import", "-", "--cluster", cluster.file, stdin=marks.read_text())
-    assert back.returncode == 0 and "4 newly suppressed, 0 already, 0 rejected" in back.stdout
+    assert back.returncode == 0, back
+    assert "4 newly suppressed, 0 already suppressed, 0 rejected" in back.stdout
     assert [api.decision(news, topic=topic) for topic in ("news", "offers")] == ["deny", "allow"]
     assert [api.decision(offers, topic=topic) for topic in ("news", "offers")] == ["allow", "deny"]
     assert api.decision(all_mail, stream="transactional", topic="*") == "allow"

@@ -207,8 +207,9 @@ def test_the_summary_names_column_and_value(api, tmp_path):
     people = People("email,status,blocked\nSTAYS,active,no\nSTAYS,active,no\nLEFT,active,yes\n"
                     "LEFT,cleaned,no", tmp_path)
     assert run(api, "import", people.file).stdout.splitlines()[1:] == [
-        "  1 row suppressed: `status` is `cleaned`", "  1 row suppressed: `blocked` is `yes`",
-        "  2 rows skipped: `blocked` is `no`"]
+        "  1 row read as an opt-out, because `status` is `cleaned`",
+        "  1 row read as an opt-out, because `blocked` is `yes`",
+        "  2 rows skipped, because `blocked` is `no`"]
     decisions = json.loads(run(api, "import", people.file, "--json").stdout)["decisions"]
     assert decisions[2] == {"action": "skip", "column": "blocked", "value": "no", "count": 2}
     assert post(api, people.text).json()["decisions"] == decisions

@@ -21,7 +21,8 @@ def test_dry_run(tmp_path):
     done = quell("import", file, "--dry-run", cwd=tmp_path)
     assert done.returncode == 65 and f"{file}:4: " in done.stderr
     assert "`;`" in done.stdout and "address from column 2 `E-Mail`" in done.stdout
-    assert "2 people would be suppressed" in done.stdout and "1 for hard_bounce" in done.stdout
+    assert "2 people would be suppressed" in done.stdout
+    assert "1 with the reason hard_bounce" in done.stdout
     assert "ann@people.example" not in done.stdout + done.stderr
     answer = json.loads(quell("import", "-", "--dry-run", "--json", stdin=file.read_text()).stdout)
     assert (answer["rows"], answer["people"], answer["invalid"]) == (3, 2, 1)

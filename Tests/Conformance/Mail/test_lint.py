@@ -27,7 +27,7 @@ def lint(fields, *flags):
 def test_a_good_message():
     """Nothing stands against a button: exit 0."""
     done = lint(GOOD)
-    assert done.returncode == 0 and "nothing stands against" in done.stdout, done
+    assert done.returncode == 0 and "qualifies for an Unsubscribe button" in done.stdout, done
     assert json.loads(lint(GOOD, "--json").stdout) == {"findings": []}
     assert quell("lint", "/no/such/message.eml").returncode == 64
 

@@ -115,7 +115,7 @@ def test_the_text_report_lists_the_rule(ruled):
     """Among the records, and not only in the history."""
     domain, _ = block(ruled)
     lines = run(ruled, "report", f"ada@{domain}").stdout.splitlines()
-    record = lines[lines.index("marks:") + 1].split("\t")
+    record = lines[lines.index("Suppression records:") + 1].split("\t")
     assert (record[1], record[-1]) == ("*:*", f"domain {domain}")
 
 

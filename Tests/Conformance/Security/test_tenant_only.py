@@ -9,7 +9,6 @@ from api import problem
 from backups import ROOT_KEY, backed_up, restored
 from cluster import address, call, eventually, quell, raw
 from dark import admin, alive
-from pretender import Pretender, reply
 from rekeying import verb
 
 CLUSTER_STATE = {"/v1/status", "/v1/members", "/v1/voters", "/v1/repair", "/v1/traffic"}
@@ -104,7 +103,7 @@ def test_every_route_throughout_a_keys_life(fresh, tmp_path):
     restored(cluster, node, backup, tmp_path / "keys")
     alive(node)
     env = admin(node, cluster.admin_key)
-    eventually(lambda: "CLOSED" in quell("recover", env=env).stdout, "the restored node")
+    eventually(lambda: "PAUSED" in quell("recover", env=env).stdout, "the restored node")
     assert call(node.admin, "GET", "/v1/status", headers=bearer(pairs[0][1])).status in (401, 403)
     verb(node, "recover", "accept")
     node.wait_ready()
@@ -130,14 +129,6 @@ def test_the_option_waits_for_finalize(fresh):
     cluster.finalize()
     assert whoami(cluster.node, verb(cluster.node, *ADD)).json()["tenant_only"] is True
     assert "key grace of demo: support (tenant only)" in verb(cluster.node, "trail")
-
-
-def test_an_unconfirmed_key_is_revoked_and_not_printed(cluster):
-    response = {"key": "unrestricted", "format": 8, "finalized": True, "members": []}
-    with Pretender(lambda _: reply(response)) as old:
-        done = quell(*ADD, env={"QUELL_ADMIN_URL": old.url, "QUELL_ADMIN_KEY": cluster.admin_key})
-    assert done.returncode and "is now revoked" in done.stderr and not done.stdout, done
-    assert old.asked[-1].path == "/v1/keys?tenant=demo&name=grace"
 
 
 def test_the_session_reports_a_frequency_cap(fresh):

@@ -199,8 +199,7 @@ struct DevCluster {
             command += ["--join", peers.joined(separator: ",")]
         }
         for (flag, value) in forwarded {
-            let isStorageMode = flag == "--storage-mode" || flag == "--holds"
-            if let value, !(isCache && isStorageMode) { command += [flag, value] }
+            if let value, !(isCache && flag == "--storage-mode") { command += [flag, value] }
         }
         func port(_ offset: Int) -> String { "127.0.0.1:\(base + offset)" }
         return ClusterFile.Node(
@@ -333,11 +332,9 @@ struct DevCluster {
         guard let node = file.nodes.first, let quell = node.command.first else { return }
         let are: String
         if cachesCount > 0 {
-            let all: String = Terminal.words(
+            let all: String =
                 Terminal.count(nodesCount, "voter") + " and "
-                    + Terminal.count(cachesCount, "cache node"),
-                piped: "\(nodesCount) nodes and \(cachesCount) with a cache"
-            )
+                + Terminal.count(cachesCount, "cache node")
             are = "\(all) are ready; their"
         } else {
             are = nodesCount == 1 ? "1 node is ready; its" : "\(nodesCount) nodes are ready; their"
@@ -352,8 +349,7 @@ struct DevCluster {
             )
             if let link = links.rows.first {
                 print(
-                    "An unsubscribe link for the test recipient ada@example.com:\n  \(link.url)\n",
-                    piped: "Open this link as ada@example.com would:\n  \(link.url)\n"
+                    "An unsubscribe link for the test recipient ada@example.com:\n  \(link.url)\n"
                 )
             }
         } catch {
@@ -361,12 +357,7 @@ struct DevCluster {
         }
         let cluster: String = shellWord(clusterPath)
         let options = "--stream marketing --topic news --cluster \(cluster)"
-        print(
-            Terminal.words(
-                "Check her address before and after she unsubscribes:",
-                piped: "Ask whether news may be sent to her, before and after:"
-            )
-        )
+        print("Check her address before and after she unsubscribes:")
         print("  \(shellWord(quell)) check ada@example.com \(options)\n")
         if let site: ClusterFile.Node = file.site {
             print("The site node s1 serves at \(file.url(site.http)) with only \(siteKeyPath):")

@@ -33,7 +33,7 @@ struct ComparisonVerdict {
         case tables = "only tables changed"
     }
 
-    /// The time after which a node that sends no counts is taken for an earlier release.
+    /// The time after which a node that sends no counts makes the result inconclusive.
     private static let silenceLimit: Duration = .seconds(5)
 
     private let inspection: Inspection
@@ -107,7 +107,7 @@ struct ComparisonVerdict {
         if let since = silentSince.values.min(),
             isLast || overtime - since >= ComparisonVerdict.silenceLimit
         {
-            return .needsUpgrade(silentSince.keys.sorted())
+            return .noComparison(from: silentSince.keys.sorted())
         }
         let unheard: [String] = counts.names { node in
             let isFresh: Bool = node.state == "reporting" && node.reportAge ?? overtime < overtime
@@ -254,12 +254,11 @@ struct ComparisonVerdict {
 }
 
 extension RolloutResult {
-    /// The result for nodes that cannot compare versions.
-    static func needsUpgrade(_ nodes: [String]) -> RolloutResult {
+    /// The result for nodes that send no counts.
+    static func noComparison(from nodes: [String]) -> RolloutResult {
         RolloutResult(
             .inconclusive,
-            "no comparison from \(nodes.joined(separator: ", ")): --compare needs release 0.8.0 or "
-                + "later, so upgrade each such node and its upstream node"
+            "no comparison from \(nodes.joined(separator: ", ")): see `quell fn status`"
         )
     }
 }

@@ -19,7 +19,7 @@ struct DeployPreview {
 
     /// Prints the effects, and throws if the deploy needs `--force`.
     func report(_ doors: Endpoints, isDryRun: Bool) throws(Failure) {
-        let plan: DeployPlan?
+        let plan: DeployPlan
         do {
             plan = try doors.call { client throws(ClientError) in
                 try client.planFunction(manifest: packed.manifestText, digest: packed.digest)
@@ -31,7 +31,6 @@ struct DeployPreview {
             if isDryRun { note("warning: not compared with the cluster: \(error.description)") }
             return
         }
-        guard let plan else { return try reportEarlierRelease(doors) }
         let others: [DeployPlan.Replaced] = plan.replaced.filter { $0.digest != packed.digest }
         if guardsRules, let other = others.first(where: { !$0.hasSameManifest }) {
             throw unrelated("another rule, \(words(for: other))")
@@ -48,21 +47,6 @@ struct DeployPreview {
 
     /// Whether the deploy must not replace a rule that the shipped function does not resemble.
     private var guardsRules: Bool { isShipped && packed.isRule && !isForced }
-
-    /// Such a node cannot compare manifests, so the deploy proceeds as it did in that release.
-    private func reportEarlierRelease(_ doors: Endpoints) throws(Failure) {
-        note("note: the node runs an earlier release, which does not test preconditions")
-        let rows: [FunctionRow] = try doors.call { client throws(ClientError) in
-            try client.functions().functions
-        }
-        guard let row = rows.first(where: { $0.name == packed.name && $0.source == "deployed" }),
-            row.digest != packed.digest
-        else { return }
-        let other: String = "version \(row.digest.prefix(12)) of \(packed.name)"
-        guard !isTrial else { return }
-        let doubt: String = guardsRules ? ", which may be another rule" : ""
-        note("note: this replaces \(other)\(doubt)")
-    }
 
     private func words(for other: DeployPlan.Replaced) -> String {
         let labels: String = other.labels.filter { !$0.isEmpty }.joined(separator: ", ")

@@ -11,6 +11,7 @@ import Foundation
 import FunctionProjects
 import Node
 import NodeConfig
+import Wire
 
 struct Fn: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -219,11 +220,11 @@ struct FnBegin: ParsableCommand {
         for (path, text) in files { try write("\(name)/\(path)", text) }
         let (kit, lack) = FnBegin.kit()
         if json {
-            let paths = files.map { "\"\(name)/\($0.path)\"" }
+            let paths = files.map { "\(name)/\($0.path)" }
             print(
-                JSONText.object([
-                    ("name", .text(name)), ("files", .list(paths)), ("kit", .maybe(kit)),
-                ])
+                JSONValue(members: [
+                    ("name", .string(name)), ("files", .texts(paths)), ("kit", .maybe(kit)),
+                ]).text
             )
         } else {
             for (path, _) in files { print("  \(name)/\(path)") }
@@ -282,12 +283,12 @@ struct FnBuild: ParsableCommand {
         try Files.replace(path, packed.bytes, mode: 0o644)
         if folder.json {
             print(
-                JSONText.object([
-                    ("name", .text(name)), ("digest", .text(packed.digest)),
-                    ("wasm_bytes", .number(Int64(built.wasm.count))),
-                    ("artifact_bytes", .number(Int64(packed.bytes.count))),
-                    ("path", .text(path)), ("millis", .number(Int64(built.seconds * 1_000))),
-                ])
+                JSONValue(members: [
+                    ("name", .string(name)), ("digest", .string(packed.digest)),
+                    ("wasm_bytes", .count(built.wasm.count)),
+                    ("artifact_bytes", .count(packed.bytes.count)),
+                    ("path", .string(path)), ("millis", .count(Int64(built.seconds * 1_000))),
+                ]).text
             )
         } else {
             print(
@@ -324,21 +325,21 @@ struct FnTest: ParsableCommand {
         }
         if folder.json {
             let rows = reports.map { report in
-                JSONText.object([
-                    ("fixture", .text(report.name)), ("passed", .flag(report.problem == nil)),
+                JSONValue(members: [
+                    ("fixture", .string(report.name)), ("passed", .bool(report.problem == nil)),
                     ("problem", .maybe(built.problem(report))),
-                    ("micros", .number(Int64(report.micros.rounded()))),
-                    ("response_bytes", .number(Int64(report.responseBytes))),
-                    ("peak_bytes", .number(report.peakBytes.map { Int64($0) })),
+                    ("micros", .count(Int64(report.micros.rounded()))),
+                    ("response_bytes", .count(report.responseBytes)),
+                    ("peak_bytes", .count(report.peakBytes.map { Int64($0) })),
                 ])
             }
             print(
-                JSONText.object([
-                    ("name", .text(built.project.name)),
-                    ("wasm_bytes", .number(Int64(built.wasm.count))),
-                    ("memory_bytes", .number(Int64(built.project.memoryPages * 65_536))),
-                    ("fixtures", .list(rows)),
-                ])
+                JSONValue(members: [
+                    ("name", .string(built.project.name)),
+                    ("wasm_bytes", .count(built.wasm.count)),
+                    ("memory_bytes", .count(Int64(built.project.memoryPages * 65_536))),
+                    ("fixtures", .array(rows)),
+                ]).text
             )
         } else {
             built.report(reports)

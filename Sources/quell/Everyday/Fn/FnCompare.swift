@@ -46,13 +46,9 @@ struct ShadowComparison {
 
     func run(percent: Int, for duration: Duration) throws(Failure) {
         guard try watch.upload() else { return }
-        let (node, found): (String, Inspection?) = try doors.call { client throws(ClientError) in
-            (
-                try client.functions().node,
-                try client.inspectFunction(packed.name, digest: packed.digest)
-            )
+        let inspection: Inspection = try doors.call { client throws(ClientError) in
+            try client.inspectFunction(packed.name, digest: packed.digest)
         }
-        guard let inspection = found else { return try watch.refuse(.needsUpgrade([node])) }
         var verdict: ComparisonVerdict = ComparisonVerdict(
             inspection,
             acceptance: watch.options.accept,
@@ -85,7 +81,9 @@ struct ShadowComparison {
             for: duration,
             isInterrupted: { ShadowComparison.isInterrupted.load(ordering: .relaxed) },
             judge: { poll in
-                guard let counts = poll.row.comparison else { return .needsUpgrade([poll.node]) }
+                guard let counts = poll.row.comparison else {
+                    return .noComparison(from: [poll.node])
+                }
                 verdict.observe(counts, overtime: poll.overtime)
                 failedCount = max(failedCount, poll.results.number("failed"))
                 printNews(of: verdict, &printed)
@@ -179,7 +177,7 @@ extension Difference {
 }
 
 extension ActivationRow {
-    /// Shows a shadow's counts in `fn status`; a pipe keeps its released rows.
+    /// Shows a shadow's counts in `fn status`, on standard error if the output is piped.
     func showComparison() {
         guard let counts = comparison else { return }
         var lines: [String] = ["The shadow of \(name): \(counts.summary)"]

@@ -12,6 +12,7 @@ import Foundation
 import FunctionProjects
 import Node
 import NodeConfig
+import Wire
 
 /// Where to deploy, and who signs.
 struct DeployOptions: ParsableArguments {
@@ -73,27 +74,27 @@ struct Deployment {
     var places: [VersionPlace]
     let millis: Int64
     /// The members that a watched rollout adds to the JSON.
-    var verdict: [(String, JSONText.Value)] = []
+    var verdict: [(String, JSONValue)] = []
 
     /// Section 10.5's shape.
     var json: String {
         let rows = places.map {
-            JSONText.object([("name", .text($0.node)), ("state", .text($0.state))])
+            JSONValue(members: [("name", .string($0.node)), ("state", .string($0.state))])
         }
         let trial = activated.trial.map { trial in
-            [(trial.kind, JSONText.Value.text(trial.digest)), ("percent", .number(trial.percent))]
+            [(trial.kind, JSONValue.string(trial.digest)), ("percent", .count(trial.percent))]
         }
-        var more: [(String, JSONText.Value)] = [
-            ("nodes", .list(rows)), ("millis", .number(millis)),
+        var more: [(String, JSONValue)] = [
+            ("nodes", .array(rows)), ("millis", .count(millis)),
         ]
-        if let region = activated.trial?.region { more.append(("region", .text(region))) }
+        if let region = activated.trial?.region { more.append(("region", .string(region))) }
         more += verdict
-        return JSONText.object(
-            [
-                ("name", .text(activated.name)), ("digest", .maybe(activated.digest)),
-                ("generation", .number(activated.generation)),
+        return JSONValue(
+            members: [
+                ("name", .string(activated.name)), ("digest", .maybe(activated.digest)),
+                ("generation", .count(activated.generation)),
             ] + (trial ?? []) + more
-        )
+        ).text
     }
 
     var isEverywhere: Bool {
@@ -125,10 +126,6 @@ struct Deployment {
                 ["check", "preferences", "unsubscribe"].contains(activated.name)
                 ? "built-in" : "serves no more"
             let digest = activated.digest.map { String($0.prefix(12)) } ?? first
-            let trial = activated.trial.map { trial in
-                ", \(trial.kind) \(trial.digest.prefix(12)) for \(trial.percent) %"
-                    + trial.regionWords
-            }
             let share: String? = activated.trial.map { trial in
                 trial.kind == "shadow"
                     ? "; version \(trial.digest.prefix(12)) also runs on \(trial.percent)% of the "
@@ -140,12 +137,7 @@ struct Deployment {
             let (absent, runs): (String, String) =
                 failure == nil ? ("is deactivated", "now runs") : ("has no active version", "runs")
             let state: String = digest == "serves no more" ? absent : "\(runs) \(version)"
-            print(
-                "\(activated.name) \(state)\(share ?? "") (took \(millis) ms)",
-                piped:
-                    "\(activated.name) \(digest)\(trial ?? ""), "
-                    + "generation \(activated.generation), in \(millis) ms"
-            )
+            print("\(activated.name) \(state)\(share ?? "") (took \(millis) ms)")
         }
         if activated.name == "check", activated.digest == nil, activated.trial == nil {
             note(
@@ -296,7 +288,7 @@ struct Deployer {
             canaries = all.filter { $0.state == "canary" }.summarized(state: "canary").map(\.node)
             let caches: [VersionPlace] =
                 version?.caches.filter { !running.contains($0.state) } ?? []
-            late = row.lagging?.filter { !proven.contains($0) } ?? caches.map(\.node)
+            late = row.lagging.filter { !proven.contains($0) }
             missing = row.unreported.filter { !proven.contains($0) }
             if late.count <= caches.count(where: { $0.state == "failed" }) { break }
         }
@@ -355,8 +347,7 @@ struct FnPublish: ParsableCommand {
         if folder.json { return print(done.json) }
         print(
             "published version \(done.digest.prefix(12)) of \(done.name) without activating it\n"
-                + "To activate it, repeat the command with `deploy` in place of `publish`.",
-            piped: "\(done.name) \(done.digest) is published"
+                + "To activate it, repeat the command with `deploy` in place of `publish`."
         )
     }
 }
@@ -471,7 +462,7 @@ struct FnDeploy: ParsableCommand {
                     deployerKey: try options.key()
                 )
             } else {
-                try FnFolder.parse(["--", folder ?? ""]).packed(options, note, isStrict: compares)
+                try FnFolder.parse(["--", folder ?? ""]).packed(options, note)
             }
         let watch: RolloutWatch = RolloutWatch(
             deployer: Deployer(doors),
@@ -629,7 +620,7 @@ struct FnBan: ParsableCommand {
             )
         }
         let successor = done.successor.map { String($0.prefix(12)) } ?? "what the nodes came with"
-        print("\(done.name) now runs \(successor)", piped: "\(done.name) \(successor) serves")
+        print("\(done.name) now runs \(successor)")
     }
 }
 
@@ -638,8 +629,7 @@ extension FnFolder {
     /// again, and signed only if nobody has.
     fileprivate func packed(
         _ options: DeployOptions,
-        _ note: VersionNote,
-        isStrict: Bool = false
+        _ note: VersionNote
     ) throws(Failure) -> PackedFunction {
         guard folder.hasSuffix(".qfn") else {
             let key = try options.key()
@@ -647,8 +637,7 @@ extension FnFolder {
                 key,
                 message: note.message,
                 tenant: note.tenant,
-                name: note.name,
-                isStrict: isStrict
+                name: note.name
             )
         }
         var packed: PackedFunction
@@ -672,24 +661,17 @@ extension FnFolder {
 
 extension BuiltFunction {
     /// The signed artifact, once every fixture has passed.
-    ///
-    /// With `isStrict`, that includes a WebAssembly function's fixtures outside `smoke`.
     func proved(
         _ deployerKey: [UInt8],
         message: String? = nil,
         tenant: String? = nil,
         name: String? = nil,
-        reports: [FixtureReport]? = nil,
-        isStrict: Bool = false
+        reports: [FixtureReport]? = nil
     ) throws(Failure) -> PackedFunction {
         let all: [FixtureReport]
         if let reports { all = reports } else { all = try tried() }
         for report in all {
             guard let problem = problem(report) else { continue }
-            guard report.isRequired || isStrict else {
-                note("\(project.folder)/\(report.name): \(problem); it is not a smoke request")
-                continue
-            }
             throw Failure(
                 .configuration,
                 "\(project.folder)/\(report.name): \(problem); nothing was deployed"

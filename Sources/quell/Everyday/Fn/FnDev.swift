@@ -10,6 +10,7 @@ import CommandSupport
 import Foundation
 import FunctionProjects
 import Node
+import Wire
 
 struct FnDev: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -87,7 +88,7 @@ struct FnDev: ParsableCommand {
     private func say(_ failure: Failure) {
         let line =
             folder.json
-            ? JSONText.object([("error", .text(failure.description))])
+            ? JSONValue(members: [("error", .string(failure.description))]).text
             : "\(failure.description)\nthe version that served goes on"
         print(line)
     }

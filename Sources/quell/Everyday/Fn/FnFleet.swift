@@ -43,7 +43,7 @@ extension ActivationRow {
 }
 
 extension FunctionListing {
-    /// Shows the calls of a function's active version on all nodes; a pipe keeps its released rows.
+    /// Shows the calls of a function's active version on all nodes; a pipe gets only a note.
     func showFigures(of name: String) {
         let rows: [ResponseRow] = figures.filter { $0.text("name") == name }
         func sums(_ some: [ResponseRow]) -> [String] {
@@ -83,8 +83,6 @@ extension FunctionListing {
         }
         if let missing = rows.first?.unreported, !missing.isEmpty {
             note("note: no figures from \(missing.joined(separator: ", "))")
-        } else if hasFleetReports == false, !rows.isEmpty {
-            note("note: other nodes' figures are incomplete until `quell upgrade finalize`")
         }
     }
 }
@@ -99,7 +97,6 @@ extension Members {
             note("note: \(name) does not report, so the list may be incomplete")
         }
         if json { return print(found.json) }
-        // Programs that read the released columns see the new one only in a cluster with sites.
         let hasSites: Bool = found.rows("caches").contains { $0["site"] != nil }
         var table: Table = Table(
             ["Region", "Node", "State", "Zone", "Failing", "Lagging", "Lost at"]

@@ -30,11 +30,7 @@ struct FnPrefix: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.addPrefix(prefix)
             }
-            options.say(
-                done,
-                "functions can now serve routes below \(prefix)",
-                piped: "functions may have paths below \(prefix)"
-            )
+            options.say(done, "functions can now serve routes below \(prefix)")
         }
     }
 
@@ -67,11 +63,7 @@ struct FnPrefix: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.removePrefix(prefix)
             }
-            options.say(
-                done,
-                "functions no longer serve routes below \(prefix)",
-                piped: "functions have no paths below \(prefix) any more"
-            )
+            options.say(done, "functions no longer serve routes below \(prefix)")
         }
     }
 }

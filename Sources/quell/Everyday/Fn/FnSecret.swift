@@ -130,7 +130,7 @@ struct FnSecret: ParsableCommand {
             let done = try options.register.call { client throws(ClientError) in
                 try client.removeSecret(tenant: tenant, name: name)
             }
-            options.register.say(done, "deleted the secret \(name)", piped: "\(name) is forgotten")
+            options.register.say(done, "deleted the secret \(name)")
             guard !done.usedBy.isEmpty else { return }
             note(
                 "warning: \(name) is in use by \(done.usedBy.joined(separator: ", ")), whose calls "

@@ -7,6 +7,7 @@ import CommandSupport
 import Foundation
 import FunctionProjects
 import Node
+import Wire
 
 /// Options of verbs that only look.
 struct FnLook: ParsableArguments {
@@ -96,14 +97,14 @@ struct FnVersions: ParsableCommand {
         let rows = listing.versions.filter { name ?? $0.name == $0.name }
         guard !look.json else {
             let texts = rows.map { row in
-                JSONText.object([
-                    ("name", .text(row.name)), ("digest", .text(row.digest)),
-                    ("version", .text(row.version)), ("published", .text(row.published)),
-                    ("signed_by", .list(row.signers.map { JSONText.quoted($0) })),
-                    ("state", .text(state(row, listing))), ("message", .text(row.message)),
+                JSONValue(members: [
+                    ("name", .string(row.name)), ("digest", .string(row.digest)),
+                    ("version", .string(row.version)), ("published", .string(row.published)),
+                    ("signed_by", .texts(row.signers)),
+                    ("state", .string(state(row, listing))), ("message", .string(row.message)),
                 ])
             }
-            return print(JSONText.object([("versions", .list(texts))]))
+            return print(JSONValue(members: [("versions", .array(texts))]).text)
         }
         var table: Table = Table(
             ["Function", "Version", "State", "Label", "Published", "Signed by", "Message"],
@@ -296,7 +297,9 @@ extension FnStatus {
             result("\(summed.count) nodes", digest, "0 of \(calls) failed")
         }
         for report in listed {
-            var words = ["\(report.failed) of \(Terminal.outputCount(report.calls, "call")) failed"]
+            let calls: String = Terminal.count(report.calls, "call")
+            let cell: String = Terminal.words(calls, piped: "\(report.calls) calls")
+            var words = ["\(report.failed) of \(cell) failed"]
             if Terminal.isInteractive, report.serverErrors > 0 {
                 words.append("\(report.serverErrors) got a 5xx response")
             }
@@ -333,7 +336,7 @@ extension FnStatus {
             let heard: [String] = row.reports.filter { $0.digest == version.digest }.map(\.node)
             for place in version.places where !heard.isEmpty && !heard.contains(place.node) {
                 if place.state != "excluded" { result(place.node, version.digest, silent) }
-                if place.state == "active", row.lagging?.contains(place.node) == false,
+                if place.state == "active", !row.lagging.contains(place.node),
                     !row.unreported.contains(place.node)
                 {
                     connected.append(place.node)
@@ -437,15 +440,15 @@ struct FnLogs: ParsableCommand {
             )
         }
         for node in round.caches.subtracting(heard).sorted() {
-            note(
-                "note: no logs from the cache node \(node): it did not respond, or the cluster "
-                    + "waits for `quell upgrade finalize`"
-            )
+            note("note: no logs from the cache node \(node): it did not respond")
         }
         guard follow else {
             let all: [Line] = sorted(round.logs.values.flatMap(lines))
             if look.json {
-                print(JSONText.object([("name", .text(name)), ("lines", .list(all.map(json)))]))
+                print(
+                    JSONValue(members: [("name", .string(name)), ("lines", .array(all.map(json)))])
+                        .text
+                )
             } else {
                 var table: Table = Table(
                     ["Node", "Time", "Version", "Message"],
@@ -542,17 +545,14 @@ struct FnLogs: ParsableCommand {
             // The node itself comes first, and may be a cache node.
             let skipped: Int = connected.isEmpty ? 1 : 0
             members.formUnion(versions.flatMap { $0.places.dropFirst(skipped) }.map(\.node))
-            // A node of an earlier release lacks the route; `run` names the missing cache nodes.
-            guard !isComplete, !connected.isEmpty || listing.hasFleetReports == true,
-                let found = try? client.fleetLogs(of: name)
-            else { continue }
+            // `run` names the nodes whose logs are missing.
+            guard !isComplete, let found = try? client.fleetLogs(of: name) else { continue }
             for row in found.caches where row.isAnswered { caches[row.id] = row }
             for row in found.members where row.isAnswered && round.logs[row.node] == nil {
                 round.logs[row.node] = Log(node: row.node, rows: row.log, faults: row.faults)
             }
             isComplete =
-                listing.hasFleetReports == true && round.unreported.isEmpty
-                && (found.caches + found.members).allSatisfy(\.isAnswered)
+                round.unreported.isEmpty && (found.caches + found.members).allSatisfy(\.isAnswered)
         }
         let listed: Set<String> = Set(round.logs.keys).subtracting(members)
         for (node, rows) in Dictionary(grouping: caches.values, by: \.node) {
@@ -585,18 +585,18 @@ struct FnLogs: ParsableCommand {
         "\(line.node)\t\(line.at)\t" + Terminal.words(line.version + "\t", piped: "") + line.text
     }
 
-    private func json(_ line: Line) -> String {
-        JSONText.object([
-            ("node", .text(line.node)), ("at", .text(line.at)), ("line", .text(line.text)),
-            ("digest", .text(line.digest)),
+    private func json(_ line: Line) -> JSONValue {
+        JSONValue(members: [
+            ("node", .string(line.node)), ("at", .string(line.at)), ("line", .string(line.text)),
+            ("digest", .string(line.digest)),
         ])
     }
 
     /// One way in which calls fail, with function and line where this machine has built the
     /// version.
     private func words(_ fault: FaultRow) -> String {
-        let (plain, released): (String, String) = FnLogs.wordings(of: fault)
-        return look.json ? released : Terminal.words(plain, piped: released)
+        let (plain, field): (String, String) = FnLogs.wordings(of: fault)
+        return look.json ? field : Terminal.words(plain, piped: field)
     }
 
     /// What went wrong and where, without anything from the request.
@@ -615,14 +615,15 @@ struct FnLogs: ParsableCommand {
         )
     }
 
-    static func wordings(of fault: FaultRow) -> (plain: String, released: String) {
+    /// The fault as a sentence, and as the field of a piped row or of JSON.
+    static func wordings(of fault: FaultRow) -> (plain: String, field: String) {
         let times = fault.count == 1 ? "once" : "\(fault.count) times"
         let what: String = cause(of: fault)
         let version: Substring = fault.digest.prefix(12)
-        let released: String = "fault \(what); \(times) in \(version); first by \(fault.request)"
+        let field: String = "fault \(what); \(times) in \(version); first by \(fault.request)"
         let plain: String =
             "failed \(times) in version \(version): \(what) (first request: \(fault.request))"
-        return (plain, released)
+        return (plain, field)
     }
 }
 
@@ -667,11 +668,7 @@ struct DeployerVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.addDeployer(key: text, name: name)
             }
-            options.say(
-                done,
-                "the deployer key \(text) may now sign functions",
-                piped: "\(text) may deploy"
-            )
+            options.say(done, "the deployer key \(text) may now sign functions")
             // Both halves of a key are 64 digits, and nobody could deploy with the wrong one.
             if isPublic {
                 note(
@@ -720,7 +717,7 @@ struct DeployerVerb: ParsableCommand {
             let done = try options.call { client throws(ClientError) in
                 try client.removeDeployer(key: key)
             }
-            options.say(done, "revoked the deployer key \(key)", piped: "\(key) may deploy no more")
+            options.say(done, "revoked the deployer key \(key)")
             guard !options.json else { return }
             let rows = try options.call { client throws(ClientError) in try client.deployers() }
             for line in rows.rows.first(where: { $0.key == key.lowercased() })?.stillRuns ?? [] {

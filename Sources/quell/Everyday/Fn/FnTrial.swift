@@ -161,9 +161,6 @@ struct FnPromote: ParsableCommand {
                 note("warning: no node had reported a call of this version")
             }
             row?.warnOfWorseTrial()
-            if let row, row.lagging == nil, Set(row.reports.map(\.node)).count > 1 {
-                note("warning: other nodes' 5xx responses are unknown until 0.7.0 is finalized")
-            }
             if !grant.keepGrant { row?.warnOfLostGrant(active: done.digest) }
             if let missing = row?.unreported, !missing.isEmpty {
                 note("warning: the results lack the calls on \(missing.joined(separator: ", "))")

@@ -9,6 +9,7 @@ import Client
 import CommandSupport
 import FunctionProjects
 import NodeConfig
+import Wire
 
 /// The flags of a regional or watched canary, and of a comparison.
 struct RolloutOptions: ParsableArguments {
@@ -294,7 +295,7 @@ struct RolloutWatch {
                 let row: ActivationRow? = listing.activations.first { $0.name == packed.name }
                 if let row, row.generation > generation {
                     // A node that is cut off lists its own write, but does not switch to it.
-                    if row.lagging?.contains(listing.node) == false { return row }
+                    if !row.lagging.contains(listing.node) { return row }
                     continue
                 }
                 _ = try deployer.doors.call { client throws(ClientError) in
@@ -308,8 +309,10 @@ struct RolloutWatch {
 
     func report(_ deployment: Deployment, _ result: RolloutResult) {
         var done: Deployment = deployment
-        done.verdict = [("outcome", .text("\(result.outcome)")), ("reason", .text(result.reason))]
-        if let option = result.acceptance { done.verdict.append(("accept", .text(option))) }
+        done.verdict = [
+            ("outcome", .string("\(result.outcome)")), ("reason", .string(result.reason)),
+        ]
+        if let option = result.acceptance { done.verdict.append(("accept", .string(option))) }
         let words: String =
             "version \(packed.digest.prefix(12)) of \(packed.name): \(result.reason)"
         guard result.outcome != .promoted else {
