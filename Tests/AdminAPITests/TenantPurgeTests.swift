@@ -2,6 +2,7 @@
 
 import Cluster
 import NodeCatalog
+import NodeConfig
 import Suppression
 import Testing
 import Wire
