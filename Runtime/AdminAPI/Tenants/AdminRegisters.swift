@@ -60,11 +60,10 @@ extension AdminService {
                     + "`quell tenant restore \(name)`."
             )
         }
-        let starter: (isOn: Bool, warning: String?) = body.formerlyIgnoredFlag("starter")
+        let isStarter: Bool = try body.flag("starter")
         func fields(_ json: inout JSONWriter) {
             json.field("name", name)
             json.field("id", hexText(id.raw))
-            if let warning = starter.warning { json.field("warning", warning) }
         }
         let known: KnownTenant? = catalog.tenant(id)
         if known == nil || state(of: TenantItem(id)) == .restorable { try requireRoomForTenant() }
@@ -83,7 +82,7 @@ extension AdminService {
             let made: (own: Setting, linkKey: Setting) = try newTenant(id, named: name)
             (own, keys) = (made.own, [(made.linkKey, final: false)])
         }
-        guard starter.isOn else { return try add(own, with: keys, request, fields: fields) }
+        guard isStarter else { return try add(own, with: keys, request, fields: fields) }
         return try addStarter(id, own, linkKeys: keys, request, fields: fields)
     }
 
@@ -154,7 +153,7 @@ extension AdminService {
             }
         }
         let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
-        let (makesEssential, warning) = body.formerlyIgnoredFlag("essential")
+        let makesEssential: Bool = try body.flag("essential")
         // Only `POST /v1/essential` removes the setting, which exposes password resets.
         let isEssential: Bool = makesEssential || tenant.settings.essentialStreams.contains(id)
         var more: [(Setting, final: Bool)] = []
@@ -174,8 +173,6 @@ extension AdminService {
             if body["essential"] != nil { json.field("essential", isEssential) }
             if isEssential, body["essential"]?.bool == false {
                 json.field("warning", "The stream stays essential; use POST /v1/essential.")
-            } else if let warning {
-                json.field("warning", warning)
             }
         }
     }
@@ -504,13 +501,6 @@ extension JSONValue {
             throw Refused(.badRequest, "`scopes` must be a list of: \(known).")
         }
         return scopes
-    }
-
-    /// A flag whose member release 0.5.0 ignored, so programs may send any value in it.
-    fileprivate func formerlyIgnoredFlag(_ name: String) -> (isOn: Bool, warning: String?) {
-        guard let member = self[name], !member.isNull else { return (false, nil) }
-        if let flag = member.bool { return (flag, nil) }
-        return (false, "`\(name)` was ignored, because it is neither true nor false.")
     }
 }
 

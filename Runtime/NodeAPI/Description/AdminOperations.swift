@@ -474,7 +474,6 @@ extension AdminRoute: DescribedRoutes {
                 ["name": .text, "id": .text],
                 optional: [
                     "streams": .list(.text), "key_name": .text, "key": .text, "scopes": .scopes,
-                    "warning": .text,
                 ]
             )
         case .endTenant:

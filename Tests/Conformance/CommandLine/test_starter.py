@@ -91,17 +91,20 @@ def test_creating_a_stream_honours_essential(one: Cluster, tenant: str) -> None:
     assert streams(one, tenant) == {"account": "essential"}
 
 
-def test_values_that_were_ignored_still_are(one: Cluster, tenant: str) -> None:
-    """Release 0.5.0 accepted any value. The response warns that it had no effect."""
-    stream = {"tenant": tenant, "name": "account", "class": "transactional"}
-    for value in (None, "true", "yes", 1, "false", 0, "", "plan-b", {"seats": 3}):
+def test_a_flag_that_is_no_boolean_is_refused(one: Cluster, tenant: str) -> None:
+    """A 200 would report success for a stream whose password resets an opt-out can stop."""
+    values = ("true", "yes", 1, "false", 0, "", {"seats": 3})
+    for value in values:
         added = post(one, "/v1/tenants", name=tenant, starter=value)
-        assert added.status == 200 and "key" not in added.json(), added
-        made = post(one, "/v1/streams", **stream, essential=value).json()
-        assert made["essential"] is False
-        for body in (added.json(), made):
-            assert ("was ignored" in body.get("warning", "")) == (value is not None)
-    assert streams(one, tenant) == {"account": "transactional"}
+        assert "`starter` must be true or false" in problem(added, 400)["detail"]
+    assert tenant not in run(one, "tenant", "list").stdout
+    assert "key" not in post(one, "/v1/tenants", name=tenant, starter=None).json()
+    stream = {"tenant": tenant, "name": "account", "class": "transactional"}
+    for value in values:
+        made = post(one, "/v1/streams", **stream, essential=value)
+        assert "`essential` must be true or false" in problem(made, 400)["detail"]
+    assert streams(one, tenant) == {}
+    assert post(one, "/v1/streams", **stream, essential=None).json()["essential"] is False
 
 
 def test_a_topic_on_an_essential_stream(one: Cluster, tenant: str) -> None:
