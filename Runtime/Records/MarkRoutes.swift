@@ -95,14 +95,26 @@ package struct RecordRoutes {
         let label = subject.rule == nil ? worker.labelOfLastAddress(tag) : CountLabel(tag: tag)
         let address: String = body["address"]?.string ?? ""
         let stored: [Draft] = worker.drafts(storing: [Array(address.utf8)], with: mark, tenant)
+        let caller: Caller = writes.caller(of: call, exchange, about: about)
+        var pending: PendingWrite.Answer = .suppression(tenant: tenant.id, mark, isWeak: isWeak)
+        if body.hasTwoSubjects {
+            pending = .step(undoing: []) { [worker] outcome in
+                worker.respond(to: caller) { answer in
+                    switch outcome {
+                    case .durable: answer.refuse(Refused.domainNotBlocked)
+                    case .refused(let refusal): refusal.write(into: &answer)
+                    }
+                }
+            }
+        }
         writes.send(
             stored + named + [worker.draft(record, of: subject.person, .api, until: until)],
             policy: .strict,
             stamp: stamp,
-            caller: writes.caller(of: call, exchange, about: about),
+            caller: caller,
             by: asker.key,
             label: label,
-            pending: .suppression(tenant: tenant.id, mark, isWeak: isWeak)
+            pending: pending
         )
         return .later
     }
@@ -115,6 +127,7 @@ package struct RecordRoutes {
     ) throws -> Disposition {
         let tenant = asker.tenant
         let body = try call.json()
+        guard !body.hasTwoSubjects else { throw Refused.twoSubjects }
         let (record, subject) = try self.record(body, tenant, otherwise: nil)
         let mark: MarkKey = record.key(of: subject.person)
         let isProtected: Bool = [.legal, .erasure].contains(mark.reason) || subject.rule != nil

@@ -41,19 +41,37 @@ package struct RecordSubject {
     package var addressDomain: RuleDomain? { rule == nil ? domain : nil }
 }
 
+extension JSONValue {
+    /// Whether a body has both `address` and `domain`; a null or empty `domain` does not count.
+    var hasTwoSubjects: Bool {
+        guard self["address"]?.isNull == false, let domain = self["domain"] else { return false }
+        return !domain.isNull && domain.string != ""
+    }
+}
+
+extension Refused {
+    static let twoSubjects: Refused = Refused(.badRequest, "Pass `address` or `domain`, not both.")
+    static let domainNotBlocked: Refused = Refused(
+        .badRequest,
+        "The address was suppressed, but the domain was not blocked. To block the domain, send "
+            + "`domain` without `address`."
+    )
+}
+
 extension WorkerContext {
     /// Reads `address` or `domain` of a query string.
     func subject(in call: Call, _ tenant: KnownTenant) throws -> RecordSubject {
         try call.refuseRepeated("address")
         let (address, domain) = (call.parameter("address"), call.parameter("domain"))
-        if address == nil { try call.refuseRepeated("domain") }
+        try call.refuseRepeated("domain")
+        guard address == nil || domain?.isEmpty != false else { throw Refused.twoSubjects }
         guard address != nil || domain != nil else {
             throw Refused(.badRequest, "Pass ?address=ADDRESS.")
         }
         return try subject(address: address, domain: domain, tenant)
     }
 
-    /// Reads `address` or `domain` of a body.
+    /// Reads `address` or `domain` of a body; `address` if it has both, so no opt-out is lost.
     func subject(in body: JSONValue, _ tenant: KnownTenant) throws -> RecordSubject {
         let hasAddress: Bool = try body.optional("address") != nil
         let domain: String? = try hasAddress ? nil : body.optional("domain")
@@ -68,7 +86,6 @@ extension WorkerContext {
         domain: [UInt8]? = nil,
         _ tenant: KnownTenant
     ) throws(Refused) -> RecordSubject {
-        // Earlier releases ignored `domain` beside an address, and such requests must still work.
         if let address {
             guard let recipient = recipient(address.span, tenant) else {
                 throw Refused(

@@ -87,7 +87,7 @@ extension Parameter {
     )
     static let subject: [Parameter] = [
         Parameter("address", .address, "The recipient. Pass either this or `domain`."),
-        Parameter("domain", .text, "The domain of domain rules; ignored beside `address`."),
+        Parameter("domain", .text, "The domain of domain rules. Pass either this or `address`."),
     ]
 }
 
@@ -120,8 +120,8 @@ extension Shape {
         optional: KeyValuePairs<String, Shape>
     ) -> Shape {
         // Generators make one plain type of this, and several unusable ones of `allOf` or `anyOf`.
-        let domain: Shape = .any.with([
-            "description": .string("A domain name. Any value is ignored beside `address`.")
+        let domain: Shape = text.orNull.with([
+            "description": .string("A domain name. Pass either this or `address`.")
         ])
         let subject: KeyValuePairs<String, Shape> = ["address": address, "domain": domain]
         return object(members, optional: optional, alsoOptional: subject).with([

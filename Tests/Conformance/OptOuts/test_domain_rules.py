@@ -79,12 +79,32 @@ def test_every_door_denies_until_the_rule_is_removed(ruled):
 
 
 @pytest.mark.parametrize("domain", ["both.example", 7])
-def test_a_domain_beside_an_address_is_ignored(ruled, domain):
-    """Earlier releases ignored it, and enabling rules must not make an opt-out fail."""
-    api, reader = Api(ruled.node), f"ada.{domain}@both.example"
+def test_a_domain_beside_an_address_is_refused_after_the_opt_out(ruled, domain):
+    """The caller must not believe that the domain is blocked, and no opt-out may be lost."""
+    for node in (ruled.node, *ruled.caches):
+        api, reader = Api(node), f"ada.{uuid.uuid4().hex[:8]}@both.example"
+        body = {"address": reader, "domain": domain, "stream": "*", "reason": "manual"}
+        for _ in range(2):
+            answer = api.send("POST", "/v1/suppressions?receipt", body, {"Idempotency-Key": reader})
+            assert "the domain was not blocked" in problem(answer, 400)["detail"]
+        everywhere(ruled, reader, {"news": "deny"})
+        everywhere(ruled, "bo@both.example", {"news": "allow"})
+    api = Api(ruled.node)
+    [record] = api.marks(reader)
+    consent = {**body, "observed": record["ids"], "evidence": {"method": "letter"}}
+    assert "not both" in problem(api.send("POST", "/v1/consents", consent), 400)["detail"]
+    assert api.decision(reader) == "deny"
+    for path in ("suppressions", "history"):
+        answer = api.send("GET", f"/v1/{path}?address={reader}&domain={domain}")
+        assert "not both" in problem(answer, 400)["detail"]
+
+
+@pytest.mark.parametrize("domain", [None, ""])
+def test_an_empty_domain_beside_an_address_is_absent(ruled, domain):
+    """Generated clients and forms send the fields that they do not use."""
+    api, reader = Api(ruled.node), address()
     api.ok("POST", "/v1/suppressions", {"address": reader, "domain": domain, "stream": "*"})
-    assert (api.decision(reader), api.decision("bo@both.example")) == ("deny", "allow")
-    assert api.ok("GET", f"/v1/suppressions?address={reader}&domain={domain}")["marks"]
+    assert api.ok("GET", f"/v1/suppressions?address={reader}&domain=")["marks"]
 
 
 def test_only_a_domain_needs_no_stream(ruled):
