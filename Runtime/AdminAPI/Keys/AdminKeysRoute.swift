@@ -148,10 +148,7 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let body = try call.json()
-        // Released programs may send a `role` of their own, which the route still ignores.
-        if role == nil, let wanted = body["role"]?.string,
-            wanted.lowercased() == "platform" || body["scopes"] != nil
-        {
+        if role == nil, ["role", "scopes"].contains(where: { body[$0]?.isNull == false }) {
             throw Refused(
                 .badRequest,
                 "This route adds only full admin keys, so nothing was changed. For a key with a "

@@ -132,13 +132,16 @@ def test_a_role_is_listed_and_never_changes(web: Platform) -> None:
     [row] = [row for row in listed["admin_keys"] if row["name"] == "web"]
     assert (row["role"], row["scopes"]) == ("platform", ["check", "link", "view", "webhook"])
     eventually(lambda: "web, role platform: check," in web.operator("trail"), "the audit log")
-    for path, role, status, why in [
-            ("/v1/admin-keys", None, 409, "role cannot change"),
-            ("/v1/admin-keys/restricted", "platform", 409, "role cannot change"),
-            ("/v1/admin-keys", "platform", 400, "only full admin keys")]:
+    for path, role, scopes, status, why in [
+            ("/v1/admin-keys", None, None, 409, "role cannot change"),
+            ("/v1/admin-keys/restricted", "platform", ["consent"], 409, "role cannot change"),
+            ("/v1/admin-keys", "platform", ["consent"], 400, "only full admin keys"),
+            ("/v1/admin-keys", "viewer", None, 400, "only full admin keys"),
+            ("/v1/admin-keys", ["platform"], None, 400, "only full admin keys"),
+            ("/v1/admin-keys", None, ["consent"], 400, "only full admin keys")]:
         answer = send(
             web.node, web.cluster.admin_key, f"POST {path}", name="web", role=role,
-            scopes=["consent"], public_key=re.findall(row["id"] + ".{48}", listed["roster"])[0],
+            scopes=scopes, public_key=re.findall(row["id"] + ".{48}", listed["roster"])[0],
             hash=hashlib.sha256(web.key.encode()).hexdigest(), generation=1, signature="0" * 128)
         assert answer.status == status and why in answer.text, answer
 
