@@ -4,7 +4,7 @@
 //     POST /v1/functions            the bytes of a .qfn -> {"name","digest","bytes"}; see
 //                                   UploadRoute.swift
 //     POST /v1/functions/plan       see Preconditions.swift
-//     POST /v1/functions/activate   {"name","digest"} -> {"name","digest","generation"}
+//     POST /v1/functions/activate   {"name","digest","force"?} -> {"name","digest","generation"}
 //     POST /v1/functions/rollback   {"name","to"?} -> the same, with the digest that served before;
 //                                   the next one goes further back
 //     DELETE /v1/functions?name=    no version serves: 404 at /f/NAME/, or the built-in is back
@@ -34,6 +34,14 @@ extension Manifest {
     ///
     /// Nodes refuse to publish it, and so to activate it, until the cluster has these features.
     fileprivate var requiredFeatures: [Feature] { [] }
+}
+
+extension JSONValue {
+    /// Whether an activation is refused for a missing secret; `require_secrets` overrides `force`.
+    func requiresSecrets() throws -> Bool {
+        let isForced: Bool = try flag("force")
+        return try self["require_secrets"]?.isNull == false ? flag("require_secrets") : !isForced
+    }
 }
 
 extension AdminService {
@@ -102,7 +110,7 @@ extension AdminService {
         let name = try body.required("name")
         let asker: FunctionAsker = try authorize(asker, name, options: body)
         let digest = try published(name, try body.required("digest"))
-        let isStrict: Bool = try body.flag("require_secrets")
+        let isStrict: Bool = try body.requiresSecrets()
         return try propose(name, .serve(digest), requiresSecrets: isStrict, by: asker, exchange)
     }
 

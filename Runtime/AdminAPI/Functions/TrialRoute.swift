@@ -111,7 +111,7 @@ extension AdminService {
         let asker: FunctionAsker = try authorize(asker, name, options: body)
         cluster.refreshFleet()
         let isForced: Bool = try body.flag("force")
-        let isStrict: Bool = try body.flag("require_secrets")
+        let isStrict: Bool = try body.requiresSecrets()
         guard let trial = catalog.activation(of: name)?.activation.trial else {
             throw noTrial(name)
         }

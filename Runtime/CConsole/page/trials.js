@@ -138,8 +138,8 @@ function trialButtons(wanted, listing, own) {
       ? " It lacks the grant, so the platform's events will get 503." : "",
   ];
   return [
-    end("Promote", promotion, "v1/functions/promote",
-      { require_secrets: true, if_generation: generation }, `Version ${version} is now active.`),
+    end("Promote", promotion, "v1/functions/promote", { if_generation: generation },
+      `Version ${version} is now active.`),
     " ",
     end(`End ${kind}`, "Only the active version will run.", `v1/functions/${kind}`, { percent: 0 },
       "The active version is unchanged."),

@@ -335,8 +335,8 @@ extension AdminRoute: DescribedRoutes {
                 .object(
                     ["name": .text, "digest": .digest],
                     optional: [
-                        "require_secrets": Shape.flag.orNull, "keep_grant": Shape.flag.orNull,
-                        "if_generation": Shape.count.orNull,
+                        "force": Shape.flag.orNull, "require_secrets": Shape.flag.orNull,
+                        "keep_grant": Shape.flag.orNull, "if_generation": Shape.count.orNull,
                     ]
                 )
             )

@@ -4,22 +4,21 @@ import Wire
 
 /// The options of a request that activates a version or ends a canary.
 package struct ActivationOptions: Sendable {
-    /// A version that lacks a secret replaces no working one.
-    package var requiresSecrets: Bool
+    /// A version that lacks a secret replaces no working one; nil leaves the choice to the node.
+    package var requiresSecrets: Bool?
     /// The function's grant moves to the version.
     package var keepsGrant: Bool
     /// The node refuses the request unless the function still has this generation.
     package var generation: Int64?
 
-    package init(requiresSecrets: Bool = false, keepsGrant: Bool = false, generation: Int64? = nil)
-    {
+    package init(requiresSecrets: Bool? = nil, keepsGrant: Bool = false, generation: Int64? = nil) {
         self.requiresSecrets = requiresSecrets
         self.keepsGrant = keepsGrant
         self.generation = generation
     }
 
     func write(into json: inout JSONWriter) {
-        if requiresSecrets { json.field("require_secrets", true) }
+        if let requiresSecrets { json.field("require_secrets", requiresSecrets) }
         if keepsGrant { json.field("keep_grant", true) }
         if let generation { json.field("if_generation", Int(generation)) }
     }

@@ -445,10 +445,17 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
     working = activation(four, "old")["digest"]
     assert "warning: the secret FIRST is not set" in said(four, "rollback", "old")
     broken = {"name": "old", "digest": activation(four, "old")["digest"]}
-    for more, expected in (({"require_secrets": True}, 409), ({}, 200)):
+    for route, (more, expected) in itertools.product(("activate", "promote"), (
+            ({}, 409), ({"force": True, "require_secrets": True}, 409), ({"force": "true"}, 400),
+            ({"force": True}, 200), ({"require_secrets": False}, 200))):
         assert said(four, "rollback", "old", "--to", working) == ""
-        answer = admin(four, four.node, "POST", "/v1/functions/activate", {**broken, **more})
+        if route == "promote":
+            shadow = admin(four, four.node, "POST", "/v1/functions/shadow",
+                           {**broken, "percent": 1})
+            assert shadow.status == 200, shadow
+        answer = admin(four, four.node, "POST", f"/v1/functions/{route}", {**broken, **more})
         assert answer.status == expected, answer
+        assert (expected == 409) == ("FIRST is not set" in answer.text), answer
     said(four, "rollback", "old", "--to", working)
     assert said(four, "secret", "rm", "NEXT", "--tenant", "demo") == ""
     assert "NEXT is in use by old" in said(four, "secret", "rm", "NEXT", "--tenant", acme)

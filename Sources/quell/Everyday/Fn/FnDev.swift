@@ -59,7 +59,8 @@ struct FnDev: ParsableCommand {
                     ).report(doors, isDryRun: false)
                 }
                 if output?.name != packed.name { output = FunctionOutput(packed.name, doors) }
-                let deployment = try Deployer(doors).deploy(packed)
+                let forced: ActivationOptions = ActivationOptions(requiresSecrets: false)
+                let deployment = try Deployer(doors).deploy(packed, options: forced)
                 hasDeployed = true
                 let digest = String(packed.digest.prefix(12))
                 print(
