@@ -28,8 +28,6 @@ package final class PageLook: Sendable {
     package let signUpURL: [UInt8]?
     /// By `LanguageTag.key`, the longest first.
     package let words: [String: [Phrase]]
-    /// Whether nodes of release 0.2.0 would reject these settings, and show none of them.
-    package let needsFormat4: Bool
 
     /// Reads settings, and says what is wrong with them.
     package init(_ json: JSONValue) throws(Refused) {
@@ -60,10 +58,6 @@ package final class PageLook: Sendable {
             PageLook.isContact($0)
         }
         words = try PageLook.phrases(json["words"] ?? .object([JSONMember]()))
-        let languages: [String] = json["words"]?.members?.map(\.name) ?? []
-        needsFormat4 =
-            json["signup_url"] != nil || color?.own != color?.light
-            || languages.contains { $0.contains { !$0.isLowercase } }
     }
 
     /// What a register has; nil for what this release would not have written.

@@ -11,7 +11,6 @@ struct AddressesSetting: TenantSetting {
     var path: StaticString { "/v1/addresses" }
     var listedAfter: AdminRoute { .recipients }
     var operationIDs: (get: String, set: String) { ("addressStorage", "setAddressStorage") }
-    var feature: Feature? { .storedAddresses }
 
     var getOperation: Operation {
         Operation(

@@ -13,7 +13,6 @@ struct DomainsSetting: TenantSetting {
     var path: StaticString { "/v1/domains" }
     var listedAfter: AdminRoute { .setKeyLimits }
     var operationIDs: (get: String, set: String) { ("domains", "setDomains") }
-    var feature: Feature? { .tenantDomains }
 
     var getOperation: Operation {
         Operation(

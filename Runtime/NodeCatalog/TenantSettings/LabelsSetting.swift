@@ -16,7 +16,6 @@ struct LabelsSetting: TenantSetting {
     var path: StaticString { "/v1/labels" }
     var listedAfter: AdminRoute { .endTopic }
     var operationIDs: (get: String, set: String) { ("labels", "setLabels") }
-    var feature: Feature? { .labels }
 
     var getOperation: Operation {
         Operation(

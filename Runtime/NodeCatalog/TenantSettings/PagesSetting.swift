@@ -9,7 +9,6 @@ struct PagesSetting: TenantSetting {
     var path: StaticString { "/v1/pages" }
     var listedAfter: AdminRoute { .trail }
     var operationIDs: (get: String, set: String) { ("look", "setLook") }
-    var feature: Feature? { nil }
 
     var getOperation: Operation {
         Operation(
@@ -42,8 +41,7 @@ struct PagesSetting: TenantSetting {
     }
 
     func values(for request: SettingRequest) throws(Refused) -> [TenantValue] {
-        let look = try PageLook(request.body["pages"] ?? .null)
-        if look.needsFormat4 { try request.require(.pageOptions) }
+        _ = try PageLook(request.body["pages"] ?? .null)
         return [.pages(json: try request.document("pages", advice: "make the logo smaller"))]
     }
 

@@ -10,7 +10,6 @@ struct RetentionSetting: TenantSetting {
     var path: StaticString { "/v1/retention" }
     var listedAfter: AdminRoute { .traffic }
     var operationIDs: (get: String, set: String) { ("retention", "setRetention") }
-    var feature: Feature? { nil }
 
     var getOperation: Operation {
         Operation(

@@ -11,7 +11,6 @@ struct SoftBouncesSetting: TenantSetting {
     var path: StaticString { "/v1/soft-bounces" }
     var listedAfter: AdminRoute { .counts }
     var operationIDs: (get: String, set: String) { ("softBounces", "setSoftBounces") }
-    var feature: Feature? { .softBounces }
 
     var getOperation: Operation {
         Operation(

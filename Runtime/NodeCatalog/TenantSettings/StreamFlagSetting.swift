@@ -16,7 +16,6 @@ struct StreamFlagSetting: TenantSetting {
     var operationIDs: (get: String, set: String) {
         (name, "set" + name.prefix(1).uppercased() + name.dropFirst())
     }
-    var feature: Feature? { flag.feature }
 
     var getOperation: Operation {
         Operation(

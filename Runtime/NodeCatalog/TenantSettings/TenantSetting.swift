@@ -20,8 +20,6 @@ package protocol TenantSetting: Sendable {
     var getOperation: NodeAPI.Operation { get }
     /// If its body is a closed object, the node refuses other fields.
     var setOperation: NodeAPI.Operation { get }
-    /// Nodes refuse a change until the cluster has this feature.
-    var feature: Feature? { get }
     var reach: SettingReach { get }
     var file: SettingFileForm { get }
 
@@ -40,15 +38,10 @@ package struct SettingRequest {
     /// The class of the scope's stream, if it has one.
     package var streamClass: StreamClass?
     package var current: TenantSettings = TenantSettings()
-    package var format: UInt16? = UInt16.max
     package var nowMillis: UInt64 = 0
 
-    /// A request for a new tenant of a finalized cluster.
+    /// A request for a new tenant.
     package init(_ body: JSONValue) { self.body = body }
-
-    func require(_ feature: Feature) throws(Refused) {
-        guard feature.isAvailable(in: format) else { throw .needsFinalize(feature) }
-    }
 
     /// A field that is stored as JSON; `advice` says how to make it smaller.
     func document(_ name: String, advice: String) throws(Refused) -> [UInt8] {
@@ -73,7 +66,6 @@ extension TenantSetting {
         of request: SettingRequest
     ) throws(Refused) -> (values: [TenantValue], response: JSONValue) {
         let changes: [TenantValue] = try values(for: request)
-        if let feature { try request.require(feature) }
         var settings: TenantSettings = request.current
         for value in changes { try settings.adopt(value) }
         return (changes, try json(of: settings, in: request.scope))
