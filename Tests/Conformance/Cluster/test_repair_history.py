@@ -106,7 +106,7 @@ def test_three_disks_replaced_in_turn(three, tmp_path):
         assert told(node) == before, node.name
         assert report(node, reader)["whole_since"] <= since, node.name
     assert acts <= trail()
-    assert "findings: 0" in seal(three, tmp_path / "ledger")
+    assert "No tampering found" in seal(three, tmp_path / "ledger")
 
 
 @pytest.fixture
@@ -184,7 +184,7 @@ def test_an_offline_node_gets_what_it_missed(three, tmp_path):
     assert (code, answer["equal"], answer["verdict"]) == (0, True, "differs")
     assert history(Api(away), reader) == history(api, reader)
     assert repair(three, "--dry-run")[1]["verdict"] == "clean"
-    assert "findings: 0" in seal(three, tmp_path / "ledger")
+    assert "No tampering found" in seal(three, tmp_path / "ledger")
 
 
 def test_lost_and_corrupt_rows(three):

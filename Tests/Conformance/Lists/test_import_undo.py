@@ -41,11 +41,11 @@ def test_only_the_wrong_list_is_lifted(lists, api, node):
 
     done = lists(people, "--undo", begun)
     assert done.returncode == 1, done
-    assert done.stdout.startswith("303 lifted, 1 stand from before, 0 rejected"), done
+    assert done.stdout.startswith("303 removed, 1 kept from before, 0 rejected"), done
     assert {api.decision(reader) for reader in wrong} == {"allow"}
     assert {api.decision(reader) for reader in (earlier, clicked, complained, later)} == {"deny"}
     again = lists(people, "--undo", begun)
-    assert again.stdout.startswith("0 lifted, 1 stand from before"), again
+    assert again.stdout.startswith("0 removed, 1 kept from before"), again
     assert lists(wrong).stdout.startswith("300 newly"), "it may be imported again"
 
 
@@ -64,7 +64,7 @@ def test_a_large_list_right_after_it(fresh, tmp_path):
         # The command waits for half a minute; a busy disk may take longer.
         return done if done.returncode != 69 else None
     done = eventually(undone, "the disk has the list")
-    assert done.returncode == 0 and done.stdout.startswith("40000 lifted, 0 stand"), done
+    assert done.returncode == 0 and done.stdout.startswith("40000 removed, 0 kept"), done
     eventually(lambda: {api.decision(reader) for reader in people[::3_999]} == {"allow"}, "allowed")
 
 
@@ -77,8 +77,8 @@ def test_a_time_undoes_rows_with_dates_and_reasons(lists, api):
     # Null for a moment after another test's large import.
     since = eventually(lambda: api.check(readers[0])["since"], "the time of the suppression")
     assert since == "2020-02-03T04:05:06.000Z"
-    assert lists(rows, "--undo", moment()).stdout.startswith("0 lifted, 3 stand")
-    assert lists(rows, "--undo", begun).stdout.startswith("2 lifted, 1 stand")
+    assert lists(rows, "--undo", moment()).stdout.startswith("0 removed, 3 kept")
+    assert lists(rows, "--undo", begun).stdout.startswith("2 removed, 1 kept")
     assert decisions(api, *readers, shared) == ["allow", "allow", "deny"]
 
 
@@ -87,7 +87,7 @@ def test_a_time_leaves_another_import_with_another_reason(lists, api):
     rows = ["address,reason", f"{shared},complaint"]
     assert lists(rows).returncode == 0 and lists([shared]).returncode == 0
     done = lists(rows, "--undo", begun)
-    assert done.returncode == 1 and done.stdout.startswith("0 lifted, 1 stand"), done
+    assert done.returncode == 1 and done.stdout.startswith("0 removed, 1 kept"), done
     assert api.decision(shared) == "deny"
 
 
@@ -98,7 +98,7 @@ def test_an_id_counts_who_stays_for_another_reason(cluster, api, node):
     assert one_click(node, api.token(clicked)).status == 200
     api.suppress(elsewhere, stream="transactional", topic="*", reason="manual")
     done = quell("import", "--undo", id, "--cluster", cluster.file)
-    assert done.returncode == 1 and done.stdout.startswith("1 lifted, 1 stay"), done
+    assert done.returncode == 1 and done.stdout.startswith("1 suppression removed, 1 stay"), done
     assert decisions(api, clicked, elsewhere) == ["deny", "allow"]
 
 
@@ -131,7 +131,7 @@ def test_an_id_undoes_every_date_and_reason(cluster, lists, api):
         id = re.search(r"import ID ([0-9a-f]{16})", lists(rows, place=place).stdout)[1]
         assert all(any(mark["suppressed"] for mark in api.marks(person)) for person in people)
         done = lists(rows, "--undo", id, place=place)
-        assert done.returncode == 0 and done.stdout.startswith("7 lifted, 0 stay"), done
+        assert done.returncode == 0 and done.stdout.startswith("7 suppressions removed, 0 stay"), done
         assert not any(mark["suppressed"] for person in people for mark in api.marks(person))
     again = quell("import", "--undo", id, "--cluster", cluster.file)
     assert again.returncode == 1 and "no active suppression" in again.stderr, again
@@ -217,7 +217,8 @@ def test_a_resumed_import_keeps_its_id(fresh, tmp_path):
     resumed = json.loads(quell("import", file, *PLACE, "--json", "--cluster", cluster.file).stdout)
     assert resumed["earlier_rows"] > 0
     done = quell("import", "--undo", resumed["id"], "--cluster", cluster.file)
-    assert done.returncode == 0 and done.stdout.startswith("25000 lifted, 0 stay"), done
+    assert done.returncode == 0, done
+    assert done.stdout.startswith("25000 suppressions removed, 0 stay"), done
     assert set(decisions(Api(cluster.node), *people[::97])) == {"allow"}
     assert not list(tmp_path.glob("long.csv.*"))
 

@@ -153,7 +153,7 @@ def test_records_of_a_deleted_item(one, tmp_path, item):
     assert quell("import", tmp_path / "export.ndjson", env=env).returncode == 0
     log = f"address,topic,sent\n{reader},news,2099-01-01T00:00:00Z\n"
     done = quell("audit", "--sent", "-", "--stream", "marketing", env=env, stdin=log)
-    assert done.returncode == 1 and "1 after an opt-out" in done.stdout, done
+    assert done.returncode == 1 and "; 1 sent more than" in done.stdout, done
     assert api.consent(reader, api.ids(reader)).status == 200
     shop.run(item[0], "add", *item[1:])
     assert api.decision(reader) == "allow"
