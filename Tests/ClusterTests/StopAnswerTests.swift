@@ -22,7 +22,6 @@ import Testing
     ///
     ///     s  serving    d  drained          w  waiting      r  told that it may stop
     ///     x  down       i  does not vote    ?  suspected    n  has sent no report
-    ///     o  drained, of an earlier release
     private func health(
         _ states: String,
         of own: Int = 0,
@@ -44,7 +43,7 @@ import Testing
             report.votingGeneration = letter == "i" ? 0 : 1
             report.connectedVoters = letters.indices.filter { $0 != at && links(at, $0) }
                 .map { ids[$0] }
-            if "dwro".contains(letter) {
+            if "dwr".contains(letter) {
                 let problem: String = "\(name) is not ready: drained by SIGUSR1"
                 report.findings = [HealthFinding(.bad, "not_ready", node: name, problem, next: "")]
             }
@@ -64,7 +63,7 @@ import Testing
         #expect(answer("wss") == .spare)
         #expect(answer("sss", drainedNanos: 0) == .spare)
         #expect(answer("wsssx") == .spare)
-        for states in ["wsx", "wsi", "wsr", "wsd", "wso", "wsn", "ws?", "ssx", "ssw"] {
+        for states in ["wsx", "wsi", "wsr", "wsd", "wsn", "ws?", "ssx", "ssw"] {
             #expect(answer(states) == .needed(without: ["n2"]), "\(states)")
         }
         #expect(answer("wssxi") == .needed(without: ["n3", "n4"]))
@@ -85,7 +84,7 @@ import Testing
         for states in ["wxx", "wix", "wsxxx"] {
             #expect(answer(states, drainedNanos: 0) == .majorityLost, "\(states)")
         }
-        for states in ["www", "wrx", "woo", "ddd", "wwwxx"] {
+        for states in ["www", "wrx", "wdd", "ddd", "wwwxx"] {
             #expect(answer(states) == .allDraining, "\(states)")
         }
     }

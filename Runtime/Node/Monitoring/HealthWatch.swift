@@ -220,7 +220,8 @@ final class HealthWatch {
                 "wait until `/readyz?for=stop` on \(name) returns 200, and only then restart it"
             case .workerStalled: "run `systemctl restart quell` on \(name)"
             case .cloned: "run `systemctl stop quell` on the machine with the copied data directory"
-            case .noCatalog: "run `quell tenant add NAME` and `quell key add`"
+            case .noCatalog:
+                "run `quell tenant add NAME --starter`, or `quell key add` if a tenant exists"
             case .learner, .noLease, .stale: "check the voters with `quell voters list`"
             default: readLog
             }

@@ -268,7 +268,6 @@ public struct ClusterHealth: Sendable {
         let made: UInt64 = members.compactMap { $0.report?.backupMillis }.max() ?? 0
         let age: UInt64 = nowMillis - min(nowMillis, made)
         guard age > Limits.oldBackupMillis else { return [] }
-        // `quell doctor` recognizes the first text, to print its released advice in a pipe.
         let problem: String =
             made == 0 ? "there is no backup" : "the last backup is \(age / 3_600_000) hours old"
         let next: String = "run `quell backup --to DIR`"

@@ -43,10 +43,7 @@ public enum DrainState: String, Sendable {
 
     init(of member: ClusterHealth.Member) {
         let own: [HealthFinding] = member.report?.findings.filter { $0.node == member.name } ?? []
-        let noted: DrainState? = own.compactMap { DrainState(rawValue: $0.cause) }.first
-        // A drained voter of an earlier release sends no note.
-        let isDrained: Bool = own.contains { $0.problem.hasSuffix("drained by SIGUSR1") }
-        self = noted ?? (isDrained ? .drained : .serving)
+        self = own.compactMap { DrainState(rawValue: $0.cause) }.first ?? .serving
     }
 }
 
