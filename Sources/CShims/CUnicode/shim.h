@@ -30,11 +30,13 @@ static inline ucs4_t quell_simple_fold(ucs4_t point) {
     return (size_t)width == length ? result : uc_tolower(point);
 }
 
-/* 1 for what has no stable or no visible identity: unassigned, private, controls, spaces, and
- * invisible format characters other than the two joiners that real scripts need. */
+/* 1 for what has no stable or no visible identity: unassigned, private, controls, spaces,
+ * invisible format characters other than the two joiners that real scripts need, and U+FFFD, which
+ * a decoder puts in place of a character that it has lost. */
 static inline int quell_is_unstable(ucs4_t point) {
     if (point == 0x200C || point == 0x200D) return 0;
-    return uc_is_general_category(point, UC_CATEGORY_Cn)
+    return point == 0xFFFD
+        || uc_is_general_category(point, UC_CATEGORY_Cn)
         || uc_is_general_category(point, UC_CATEGORY_Co)
         || uc_is_general_category(point, UC_CATEGORY_Cc)
         || uc_is_general_category(point, UC_CATEGORY_Cf)
