@@ -11,6 +11,7 @@ import Foundation
 import FunctionHost
 import FunctionKit
 import NodeConfig
+import TextFiles
 internal import Yams
 
 /// A manifest with what only its folder needs.
@@ -43,9 +44,8 @@ struct ManifestFile {
     /// Reads `path`.
     static func read(path: String) throws(ConfigError) -> ManifestFile {
         let text: String
-        do {
-            text = try String(contentsOfFile: path, encoding: .utf8)
-        } catch {
+        do { text = try TextFile.read(path, limitBytes: .max) } catch {
+            guard error == .unreadable else { throw ConfigError("\(path): \(error)") }
             throw ConfigError("\(path): cannot be read; `quell fn new NAME` makes a folder with it")
         }
         return try parse(text, path: path)

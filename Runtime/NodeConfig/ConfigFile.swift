@@ -1,6 +1,7 @@
 // The YAML file, key by key with its line, so that a mistake is named where it stands.
 
 import Foundation
+import TextFiles
 internal import Yams
 
 /// A configuration that cannot be used; one line that names the cause and the fix.
@@ -35,9 +36,8 @@ enum ConfigFile {
     /// Reads a file into values.
     static func read(path: String) throws(ConfigError) -> [ConfigKey: ConfigValue] {
         let text: String
-        do {
-            text = try String(contentsOfFile: path, encoding: .utf8)
-        } catch {
+        do { text = try TextFile.read(path, limitBytes: .max) } catch {
+            guard error == .unreadable else { throw ConfigError("\(path): \(error)") }
             throw ConfigError("\(path): cannot be read; check --config and its permissions")
         }
         return try parse(text, path: path)

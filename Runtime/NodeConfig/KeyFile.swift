@@ -5,6 +5,7 @@
 //     -              standard input
 
 import Foundation
+package import TextFiles
 
 /// What stands behind an option or a variable that names a key.
 public enum KeyFile {
@@ -29,14 +30,11 @@ public enum KeyFile {
         return "that file"
     }
 
-    /// Its bytes; nil for what cannot be read or is too long to be a key.
-    public static func read(_ path: String) -> [UInt8]? {
-        guard let file = FileHandle(forReadingAtPath: path) else { return nil }
-        defer { file.closeFile() }
-        do {
-            // One more than there may be: a pipe tells no length.
-            let bytes = try file.read(upToCount: Limits.keyFileBytes + 1) ?? Data()
-            return bytes.count <= Limits.keyFileBytes ? Array(bytes) : nil
-        } catch { return nil }
+    /// Its text as UTF-8; nil for what cannot be read or is too long to be a key.
+    public static func read(_ path: String) -> [UInt8]? { try? text(path) }
+
+    /// The same, with the cause of a failure.
+    package static func text(_ path: String) throws(TextFileError) -> [UInt8] {
+        Array(try TextFile.read(path, limitBytes: Limits.keyFileBytes).utf8)
     }
 }

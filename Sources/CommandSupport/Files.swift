@@ -3,6 +3,7 @@
 import Disk
 import Foundation
 package import Glibc
+import TextFiles
 
 package enum Files {
     /// Reads a file of at most `limitBytes`.
@@ -14,6 +15,13 @@ package enum Files {
             throw Failure(.configuration, "\(path): the file is too large")
         }
         return Array(bytes)
+    }
+
+    /// Reads a user's text file of at most `limitBytes`; `-` is standard input.
+    package static func text(_ path: String, limitBytes: Int) throws(Failure) -> String {
+        do { return try TextFile.read(path, limitBytes: limitBytes) } catch {
+            throw Failure(.configuration, "\(path == "-" ? "standard input" : path): \(error)")
+        }
     }
 
     /// Creates a file; refuses to touch one that is there, also one that appears meanwhile.

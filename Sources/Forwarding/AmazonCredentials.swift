@@ -9,6 +9,7 @@
 
 import CommandSupport
 import Foundation
+import TextFiles
 import Token
 
 /// Signs requests to SES in one region.
@@ -31,10 +32,10 @@ final class AmazonCredentials {
         var path: String?
         if text == "-" || text.hasPrefix("@") {
             let file: String = text == "-" ? "/dev/stdin" : String(text.dropFirst())
-            guard let content = AmazonCredentials.read(file) else {
-                throw Failure(.configuration, "--secret: the file cannot be read, or is too large")
+            do { text = try AmazonCredentials.read(file) } catch {
+                // The key itself may have been given in place of its file.
+                throw Failure(.configuration, "--secret: \(error)")
             }
-            text = content
             // A pipe can be read only once.
             if Files.size(file) > 0 { path = file }
         }
@@ -51,7 +52,7 @@ final class AmazonCredentials {
 
     /// Signs with what the file has now, or with the last key while the file is being replaced.
     func signature() -> AmazonSignature {
-        if let path, let text = AmazonCredentials.read(path), !text.isEmpty,
+        if let path, let text = try? AmazonCredentials.read(path), !text.isEmpty,
             let newer = AmazonCredentials.parse(text, region: region)
         {
             last = newer
@@ -59,15 +60,9 @@ final class AmazonCredentials {
         return last
     }
 
-    private static func read(_ path: String) -> String? {
-        guard let file = FileHandle(forReadingAtPath: path) else { return nil }
-        defer { file.closeFile() }
-        do {
-            let bytes: Data = try file.read(upToCount: fileBytes + 1) ?? Data()
-            guard bytes.count <= fileBytes else { return nil }
-            return String(decoding: bytes, as: UTF8.self)
-                .trimmingCharacters(in: .whitespacesAndNewlines)
-        } catch { return nil }
+    private static func read(_ path: String) throws(TextFileError) -> String {
+        try TextFile.read(path, limitBytes: fileBytes)
+            .trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
     private static func parse(_ text: String, region: String) -> AmazonSignature? {

@@ -115,8 +115,7 @@ package final class ForwardFunction {
     private func readSecrets(_ names: [String]) throws(Failure) -> NamedValues {
         var values: [String: String] = [:]
         if let secretsFile {
-            let bytes: [UInt8] = try Files.read(secretsFile, limitBytes: Self.secretsBytes)
-            let text = String(decoding: bytes, as: UTF8.self).trimmingPrefix("\u{FEFF}")
+            let text: String = try Files.text(secretsFile, limitBytes: Self.secretsBytes)
             for line in text.split(whereSeparator: \.isNewline) {
                 let parts: [String] = line.split(separator: "=", maxSplits: 1).map {
                     $0.trimmingCharacters(in: .whitespaces)

@@ -6,6 +6,7 @@
 import CommandSupport
 import Foundation
 import NodeConfig
+import TextFiles
 import Wire
 import Yams
 
@@ -68,7 +69,12 @@ struct FileReader {
     /// Reads a file; `-` is standard input.
     static func read(_ path: String) throws(Failure) -> FileValue {
         var reader = FileReader(name: path == "-" ? "standard input" : path)
-        let text: String = try reader.text(of: try reader.bytes(at: path))
+        let text: String
+        do { text = try TextFile.read(path, limitBytes: Limits.fileBytes) } catch {
+            let cause: String =
+                error == .tooLarge ? "larger than 1 GiB; use a file for each tenant" : "\(error)"
+            throw Failure(.configuration, "\(reader.name): \(cause)")
+        }
         reader.remainingValuesCount += text.utf8.count
         let root: Yams.Node?
         do throws(ConfigError) { root = try YAMLSyntax.parse(text, name: reader.name) } catch {
@@ -76,43 +82,6 @@ struct FileReader {
         }
         guard let root else { return FileValue(place: reader.name, content: .nothing) }
         return try reader.value(root, line: root.mark?.line, depth: 0)
-    }
-
-    private func bytes(at path: String) throws(Failure) -> Data {
-        let tooLarge: Failure =
-            Failure(.configuration, "\(name): larger than 1 GiB; use a file for each tenant")
-        if Files.size(path == "-" ? "/dev/stdin" : path) > Limits.fileBytes { throw tooLarge }
-        var bytes = Data()
-        do {
-            let file: FileHandle =
-                path == "-" ? .standardInput : try FileHandle(forReadingFrom: URL(filePath: path))
-            while bytes.count <= Limits.fileBytes, let more = try file.read(upToCount: 1 << 20),
-                !more.isEmpty
-            {
-                bytes += more
-            }
-        } catch {
-            throw Failure(.configuration, "\(name): cannot be read; check the path and permissions")
-        }
-        // A pipe has no size in advance.
-        guard bytes.count <= Limits.fileBytes else { throw tooLarge }
-        return bytes
-    }
-
-    private func text(of bytes: Data) throws(Failure) -> String {
-        let text: String? =
-            if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) {
-                String(data: bytes, encoding: .utf16)
-            } else {
-                String(
-                    validating: bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0),
-                    as: UTF8.self
-                )
-            }
-        guard let text, !text.utf8.contains(0) else {
-            throw Failure(.configuration, "\(name): not UTF-8 text; save the file as UTF-8")
-        }
-        return text
     }
 
     private mutating func value(

@@ -206,7 +206,7 @@ public struct PersonReport: Sendable {
     }
 }
 
-/// The statements of a file, also of one that an editor has saved with a mark or as UTF-16.
-package func statementTexts(in file: [UInt8]) -> [[UInt8]] {
-    file.drop { $0 >= 0x80 }.filter { $0 != 0 }.split { $0 <= 0x20 }.map { Array($0) }
+/// The statements in the text of a file.
+package func statementTexts(in text: String) -> [[UInt8]] {
+    text.utf8.split { $0 <= 0x20 }.map { Array($0) }
 }

@@ -54,8 +54,8 @@ struct ContextFile: Codable, Equatable, Sendable {
     /// Reads it; empty where there is none.
     static func read() throws(Failure) -> ContextFile {
         guard let path, FileManager.default.fileExists(atPath: path) else { return ContextFile() }
-        let bytes = try Files.read(path, limitBytes: 1_048_576)
-        do { return try JSONDecoder().decode(ContextFile.self, from: Data(bytes)) } catch {
+        let text: String = try Files.text(path, limitBytes: 1_048_576)
+        do { return try JSONDecoder().decode(ContextFile.self, from: Data(text.utf8)) } catch {
             throw Failure(.configuration, "\(path): cannot be read as contexts; fix or remove it")
         }
     }

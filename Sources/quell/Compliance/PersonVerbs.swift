@@ -167,7 +167,7 @@ private struct SignedReport {
         let taken = Failure(.configuration, "\(path): exists; name a new file")
         var old: [Statement] = []
         do throws(Failure) {
-            for text in statementTexts(in: try Files.read(path, limitBytes: 64 << 20)) {
+            for text in statementTexts(in: try Files.text(path, limitBytes: 64 << 20)) {
                 old.append(try notary.statement(text, named: path))
             }
         } catch { throw taken }

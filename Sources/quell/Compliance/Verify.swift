@@ -48,11 +48,8 @@ struct Verify: ParsableCommand {
                 "--key: write the 64 hexadecimal digits of each key, as `quell proof` prints them"
             )
         }
-        let bytes: [UInt8] =
-            file == "-"
-            ? Array(FileHandle.standardInput.readDataToEndOfFile())
-            : try Files.read(file, limitBytes: Verify.fileBytes)
-        let texts: [[UInt8]] = statementTexts(in: bytes)
+        let saved: String = try Files.text(file, limitBytes: file == "-" ? .max : Verify.fileBytes)
+        let texts: [[UInt8]] = statementTexts(in: saved)
         guard !texts.isEmpty else { throw Failure(.no, "\(file) contains no statement") }
         var statements: [Statement] = []
         for (number, text) in texts.enumerated() {

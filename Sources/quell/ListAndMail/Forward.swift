@@ -285,10 +285,8 @@ struct Forward: ParsableCommand {
             guard secret?.hasPrefix("@") != false else {
                 throw Failure(.usage, "--secret takes @FILE, with properties of librdkafka")
             }
-            let bytes = try secret.map {
-                try Files.read(String($0.dropFirst()), limitBytes: 65_536)
-            }
-            return try KafkaTopic(url: to, properties: String(decoding: bytes ?? [], as: UTF8.self))
+            let text = try secret.map { try Files.text(String($0.dropFirst()), limitBytes: 65_536) }
+            return try KafkaTopic(url: to, properties: text ?? "")
         }
         if let service {
             let options: ListRepair.Options? = try repairOptions()

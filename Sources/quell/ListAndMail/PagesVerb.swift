@@ -65,7 +65,7 @@ struct PagesVerb: ParsableCommand {
         if words == "" {
             texts.append(("words", ""))
         } else if let words {
-            phrases = try Files.read(words, limitBytes: PagesVerb.fileBytes)
+            phrases = Array(try Files.text(words, limitBytes: PagesVerb.fileBytes).utf8)
         }
         guard !texts.isEmpty || phrases != nil else {
             let pages = try options.register.call { client throws(ClientError) in

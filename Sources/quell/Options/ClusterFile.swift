@@ -55,10 +55,10 @@ struct ClusterFile: Codable, Equatable, Sendable {
 
     /// Reads and checks the file.
     static func read(_ path: String) throws(Failure) -> ClusterFile {
-        let bytes = try Files.read(path, limitBytes: 1_048_576)
+        let text: String = try Files.text(path, limitBytes: 1_048_576)
         let file: ClusterFile
         do {
-            file = try JSONDecoder().decode(ClusterFile.self, from: Data(bytes))
+            file = try JSONDecoder().decode(ClusterFile.self, from: Data(text.utf8))
         } catch {
             throw Failure(
                 .configuration,

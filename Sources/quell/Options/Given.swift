@@ -13,6 +13,7 @@ import CommandSupport
 import Foundation
 import Node
 import NodeConfig
+import TextFiles
 
 /// An address, and how to speak of it.
 struct GivenAddress {
@@ -85,13 +86,15 @@ enum Given {
         _ words: [String],
         file: String?
     ) throws(Failure) -> [GivenAddress] {
-        if let file { return try named(lines(of: file), in: file) }
+        if let file {
+            let list: ListFile = try ListFile(file)
+            defer { withExtendedLifetime(list) {} }
+            return try addresses(in: list.path, named: file)
+        }
         var found: [GivenAddress] = []
         for word in words {
             if word == "-" {
-                var lines: [String] = []
-                while let line = readLine() { lines.append(line) }
-                found += try named(lines, in: "standard input")
+                found += try addresses(in: word, named: "standard input")
             } else {
                 found.append(GivenAddress(text: word, name: word))
             }
@@ -99,28 +102,19 @@ enum Given {
         return found
     }
 
-    private static func named(
-        _ lines: [String],
-        in place: String
+    private static func addresses(
+        in path: String,
+        named place: String
     ) throws(Failure) -> [GivenAddress] {
+        let lines: [Substring] = try Files.text(path, limitBytes: .max)
+            .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         let found = lines.enumerated().filter { !$0.element.isEmpty }.map {
-            GivenAddress(text: $0.element, name: "the address in line \($0.offset + 1)")
+            GivenAddress(text: String($0.element), name: "the address in line \($0.offset + 1)")
         }
         guard !found.isEmpty else {
             throw Failure(.usage, "\(place) contains no address; write one per line")
         }
         return found
-    }
-
-    private static func lines(of path: String) throws(Failure) -> [String] {
-        let list: ListFile = try ListFile(path)
-        defer { withExtendedLifetime(list) {} }
-        guard let bytes = FileManager.default.contents(atPath: list.path) else {
-            throw Failure(.configuration, "\(path): cannot be read; check the path and permissions")
-        }
-        return bytes.split(separator: 0x0a, omittingEmptySubsequences: false).map { line in
-            String(decoding: line.last == 0x0d ? line.dropLast() : line, as: UTF8.self)
-        }
     }
 
     /// The text of a key that a variable holds or points to.
@@ -132,20 +126,21 @@ enum Given {
     }
 
     /// Read once, because a command may look up its cluster several times.
-    private static let standardInputKey: [UInt8]? = KeyFile.read(KeyFile.path("-"))
+    private static let standardInputKey: Result<[UInt8], TextFileError> = Result {
+        () throws(TextFileError) -> [UInt8] in try KeyFile.text("-")
+    }
 
     /// The bytes of a key's file; no error repeats a key that was given in the place of its file.
     static func keyFile(_ word: String, in place: String) throws(Failure) -> [UInt8] {
         let path = KeyFile.path(word)
-        guard let bytes = word == "-" ? standardInputKey : KeyFile.read(path) else {
-            throw Failure(
-                .configuration,
-                "\(place): \(KeyFile.spoken(path)) contains no readable key; pass the path "
-                    + "of the key file"
-            )
+        do throws(TextFileError) {
+            return try word == "-" ? standardInputKey.get() : KeyFile.text(path)
+        } catch {
+            let cause: String =
+                error == .notText
+                ? "is \(error)" : "contains no readable key; pass the path of the key file"
+            throw Failure(.configuration, "\(place): \(KeyFile.spoken(path)) \(cause)")
         }
-        // Editors on Windows begin a file with a byte order mark.
-        return bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes
     }
 
     /// A line for the terminal without the keys that somebody has typed into it.

@@ -59,13 +59,9 @@ struct FnSecret: ParsableCommand {
                 text = ProcessInfo.processInfo.environment[env]
                 guard text != nil else { throw Failure(.usage, "\(env) is not set") }
             } else if source == "-" {
-                text = Set.typed(name)
+                text = try Set.typed(name)
             } else if source.hasPrefix("@") {
-                let path = String(source.dropFirst())
-                guard let bytes = FileManager.default.contents(atPath: path) else {
-                    throw Failure(.configuration, "\(path): cannot be read")
-                }
-                text = String(data: bytes, encoding: .utf8)
+                text = try Files.text(String(source.dropFirst()), limitBytes: .max)
             } else {
                 throw Failure(
                     .usage,
@@ -73,20 +69,15 @@ struct FnSecret: ParsableCommand {
                 )
             }
             guard var value = text, !value.isEmpty else {
-                throw Failure(.usage, "the value is empty or is not UTF-8 text")
+                throw Failure(.usage, "the value is empty")
             }
             if value.last?.isNewline == true { value.removeLast() }
             return value
         }
 
         /// Standard input; from a terminal one line, which is not shown.
-        private static func typed(_ name: String) -> String? {
-            guard isatty(STDIN_FILENO) == 1 else {
-                return String(
-                    data: FileHandle.standardInput.readDataToEndOfFile(),
-                    encoding: .utf8
-                )
-            }
+        private static func typed(_ name: String) throws(Failure) -> String? {
+            guard isatty(STDIN_FILENO) == 1 else { return try Files.text("-", limitBytes: .max) }
             guard let line = unsafe getpass("\(name): ") else { return nil }
             return unsafe String(cString: line)
         }
