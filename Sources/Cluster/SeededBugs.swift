@@ -71,8 +71,6 @@ public struct SeededBugs: Equatable, Sendable {
         case cutNotAwaited
         /// Repair skips a record that changed after the sketches were frozen.
         case changedRecordsSkipped
-        /// Repair calls two nodes equal only if their frozen sketches are.
-        case cutsNotUsed
         /// Repair takes one cut at the start, before the rows are read.
         case cutBeforeRows
         /// Repair judges a row by the write IDs of its suppressions alone.

@@ -143,7 +143,6 @@ struct PurgeOrderTests {
                 own: origin,
                 held: HeldSet(),
                 others: [],
-                usesCuts: true,
                 ordersHash: ordersHash
             )
             var effects: [RepairEffect] = []
@@ -162,14 +161,13 @@ struct PurgeOrderTests {
         #expect(step(.received(id, open), ordersHash: 77) == refused)
     }
 
-    @Test("`open` keeps the bytes of format 6 until there is an order", arguments: [0, 77])
+    @Test("`open` has flag 4, and a hash only if there is an order", arguments: [0, 77])
     func open(ordersHash: Int) throws {
         let state: RepairState = RepairState(
             digest: MarkDigest(),
             marksCount: 1,
             isDamaged: false,
             isDry: false,
-            usesCuts: true,
             ordersHash: UInt64(ordersHash)
         )
         let message: Message = .repair(2, .open(state))

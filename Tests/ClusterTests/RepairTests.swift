@@ -44,7 +44,7 @@ private struct Pair {
             var effects: [RepairEffect] = []
             sides[at].machine.step(
                 event,
-                in: .withoutCuts,
+                in: .idle(with: sides[1 - at].node),
                 now: RunningTime(nanos: now),
                 into: &effects
             )
@@ -82,7 +82,8 @@ private struct Pair {
         case .merge(let id, let rows):
             for row in rows { sides[at].merge(row) }
             events.append((at, .stored(id)))
-        case .exchanged, .drop: Issue.record("one side is healthy, and there are no cuts")
+        case .drop(let consents): sides[at].shelf.drop(consents)
+        case .exchanged: Issue.record("one side is healthy")
         case .again: events.append((at, .turned))
         case .proved(let node, _): sides[at].proved.append(node)
         case .report(let report): sides[at].reports.append(report)
@@ -102,7 +103,9 @@ private struct Pair {
     }
 }
 
-private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> RepairRow {
+private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false, at node: UInt64 = 9)
+    -> RepairRow
+{
     let person = Person(
         tenant: TenantID(raw: 7),
         recipient: Recipient(high: n &* 0x9E37_79B9_7F4A_7C15, low: n)
@@ -112,7 +115,7 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
         scope: Scope(stream: StreamID(raw: 5), topic: .any),
         reason: .unsubscribe
     )
-    let origin = Origin(node: NodeID(raw: 9), epoch: Epoch(raw: 1))
+    let origin = Origin(node: NodeID(raw: node), epoch: Epoch(raw: 1))
     let dot = Dot(origin: origin, sequence: n * 16 + sequence)
     var mark = Mark(SuppressingDot(dot: dot, time: HybridTime(raw: sequence), source: .oneClick))
     if covers { mark.merge(Mark(covering: [dot])) }
@@ -146,7 +149,7 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
         #expect(pair.sides[1].proved == [pair.sides[0].node])
     }
 
-    @Test("one-sided, from either end: exactly those keys, two round trips, close to the floor")
+    @Test("one-sided, from either end: exactly those keys, three round trips, close to the floor")
     func oneSided() throws {
         for (count, initiator, lacking) in [
             (1, 0, 0), (1, 1, 0), (40, 0, 1), (200, 0, 0), (200, 1, 0), (900, 1, 1),
@@ -162,7 +165,7 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
             #expect(report.floorBytes == UInt64(90 * count))
             let overhead = Double(report.bytesSent + report.bytesReceived) / Double(count) - 90
             print("\(count) lacking: \(overhead) bytes over, \(report.roundTrips) round trips")
-            #expect(report.roundTrips == 2 || count < 100)
+            #expect(report.roundTrips == 3 || count < 100)
             if count >= 200 { #expect(overhead <= 24) }
         }
     }
@@ -172,13 +175,13 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
         var pair = pair(shared: 500)
         for n in 1...100 as ClosedRange<UInt64> {
             pair.sides[0].merge(row(n, sequence: 2, covers: n % 2 == 0))
-            pair.sides[1].merge(row(n, sequence: 3))
+            pair.sides[1].merge(row(n, sequence: 3, at: 10))
         }
         let report = try pair.run(from: 0)
         expectEqual(pair)
         #expect(report.isEqual && report.differences == 100)
         #expect(report.pushed == 100 && report.pulled == 100)
-        #expect(report.roundTrips <= 4)
+        #expect(report.roundTrips <= 5)
     }
 
     @Test("a dry run names exactly the difference and changes nothing")
@@ -195,7 +198,7 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
         }
     }
 
-    @Test("more than the global cells decode: with those of partitions, in two round trips")
+    @Test("more than the global cells decode: with those of partitions, in three round trips")
     func jointly() throws {
         for (count, lacking, initiator) in [(13_000, 0, 0), (30_000, 0, 1)] {
             var pair = pair(shared: 2_000)
@@ -203,7 +206,7 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
             let report = try pair.run(from: initiator)
             expectEqual(pair)
             #expect(report.isEqual && report.differences == UInt64(count))
-            #expect(report.roundTrips == 2)
+            #expect(report.roundTrips == 3)
             let overhead = Double(report.bytesSent + report.bytesReceived) / Double(count) - 90
             print("\(count) lacking: \(overhead) bytes over, \(report.roundTrips) round trips")
             #expect(overhead <= 24)
@@ -233,7 +236,7 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
         let report = try clean.run(from: 1)
         expectEqual(clean)
         #expect(report.isEqual && report.differences == 25_000 && lists > 0)
-        #expect(report.roundTrips <= 10)
+        #expect(report.roundTrips <= 11)
         let spent = Double(report.bytesSent + report.bytesReceived)
         print("25,000: \(spent / Double(report.floorBytes)), \(report.roundTrips) round trips")
     }
@@ -244,17 +247,13 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
         for n in 1...5 as ClosedRange<UInt64> { pair.sides[1].shelf.remove(row(n).key) }
         pair.sides[1].merge(row(6, covers: true))
         let report = try pair.run(from: 0)
-        #expect(!report.isEqual && report.pushed >= 5)
+        #expect(report.isEqual && report.pushed == 6)
+        expectEqual(pair)
         #expect(pair.sides[1].shelf.marks.count == 50)
         #expect(
             pair.sides[0].shelf.marks[row(6).key] == row(6).mark,
             "no consent from a doubted node"
         )
-        #expect(pair.sides[0].proved.isEmpty && pair.sides[1].proved.isEmpty)
-        // Without the forged consent both become equal, and only the damaged side gains a proof.
-        pair.sides[1].shelf.remove(row(6).key)
-        let again = try pair.run(from: 1)
-        #expect(again.isEqual && again.pulled == 1)
         #expect(pair.sides[1].proved == [pair.sides[0].node] && pair.sides[0].proved.isEmpty)
     }
 
@@ -287,6 +286,31 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false) -> Rep
         #expect(early.sides.allSatisfy { $0.machine.conversationsCount == 0 })
         early.sides[1].isReady = true
         #expect(try early.run(from: 0).isEqual)
+    }
+
+    @Test("an `open` without cuts is read and postponed, and the peer's next one is served")
+    func withoutCuts() throws {
+        var pair = pair(shared: 5)
+        var sent: [RepairMessage] = []
+        pair.drops = { message in
+            sent.append(message)
+            return false
+        }
+        let state = RepairState(
+            digest: MarkDigest(),
+            marksCount: 0,
+            isDamaged: false,
+            isDry: false,
+            usesCuts: false
+        )
+        var encoded: [UInt8] = []
+        Message.repair(77, .open(state)).encode(into: &encoded)
+        let bytes: [UInt8] = encoded
+        let decoded = try Message(decoding: bytes.span)
+        #expect(bytes.last == 0 && decoded == .repair(77, .open(state)))
+        try pair.step(0, .received(RepairID(peer: pair.sides[1].node, number: 77), .open(state)))
+        #expect(sent == [.refused(.notReady)] && pair.sides[0].machine.conversationsCount == 0)
+        #expect(try pair.run(from: 1).isEqual)
     }
 
     @Test("messages that make no sense end the conversation and nothing else")

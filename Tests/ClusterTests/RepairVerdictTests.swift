@@ -105,7 +105,6 @@ private struct Trio {
                 others: (0..<3).filter { $0 != at }.map {
                     (NodeID(raw: UInt64($0 + 1)), members[$0].isUp)
                 },
-                usesCuts: true,
                 lines: lines
             )
             var effects: [RepairEffect] = []
@@ -153,13 +152,8 @@ private struct Trio {
             members[at].proved.append(node)
         case .exchanged(let node): members[at].exchanged.append(node)
         case .drop(let consents):
-            for consent in consents {
-                let mark = members[at].shelf.marks[consent.key] ?? Mark()
-                members[at].shelf.remove(consent.key)
-                let rest = mark.withoutConsents(of: consent.origins)
-                if !rest.isEmpty { members[at].shelf.merge(consent.key, rest) }
-                members[at].droppedCount += 1
-            }
+            members[at].shelf.drop(consents)
+            members[at].droppedCount += consents.count
         case .report(let report): reports.append(report)
         }
         return []
@@ -167,10 +161,7 @@ private struct Trio {
 }
 
 @Suite struct RepairVerdictTests {
-    @Test(
-        "writes in flight are no differences",
-        arguments: [nil, .cutNotAwaited, .cutsNotUsed] as [Bug?]
-    )
+    @Test("writes in flight are no differences", arguments: [nil, .cutNotAwaited] as [Bug?])
     func inFlight(bug: Bug?) throws {
         var trio = Trio(bug: bug)
         let (first, second) = (Write(101, at: 1), Write(102, at: 2))
@@ -345,7 +336,7 @@ private struct Trio {
             var effects: [RepairEffect] = []
             $0.members[0].machine.step(
                 .damaged(true),
-                in: .withoutCuts,
+                in: .idle(with: NodeID(raw: 2)),
                 now: RunningTime(nanos: 0),
                 into: &effects
             )
@@ -360,11 +351,12 @@ private struct Trio {
         var effects: [RepairEffect] = []
         let state = RepairState(digest: MarkDigest(), marksCount: 0, isDamaged: true, isDry: false)
         let guest = RepairID(peer: NodeID(raw: 3), number: 1)
+        let context = RepairContext.idle(with: NodeID(raw: 2))
         for event: RepairEvent in [
             .asked(peer: NodeID(raw: 2), isDry: false), .received(guest, .open(state)),
             .frozen(Sketch(), marksCount: 0),
         ] {
-            machine.step(event, in: .withoutCuts, now: RunningTime(nanos: 1), into: &effects)
+            machine.step(event, in: context, now: RunningTime(nanos: 1), into: &effects)
         }
         #expect(effects.count { $0 == .freeze } == 2)
         #expect(!effects.contains { if case .send(guest, _) = $0 { true } else { false } })

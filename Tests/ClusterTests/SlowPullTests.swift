@@ -229,7 +229,6 @@ private struct Puller {
                 own: origin(1),
                 held: HeldSet(),
                 others: [],
-                usesCuts: true,
                 peersOnSlowLines: [NodeID(raw: slow)]
             )
             let id = RepairID(peer: NodeID(raw: 2), number: 3)

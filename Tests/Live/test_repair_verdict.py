@@ -88,15 +88,3 @@ def test_a_difference_is_unknown_while_a_node_is_down(fresh, tmp_path):
     assert (code, answer["verdict"]) == (2, "unknown") and "n3" in answer["peers"][0]["failure"]
     code, answer = repair_at(cluster, first, "--peer", "n2")
     assert code == 0 and answer["peers"][0]["pushed"] == 3, answer
-
-
-def test_cuts_begin_with_finalize(fresh):
-    """Until then a node compares as release 0.2.0 does, and cannot tell what is in flight."""
-    cluster = fresh(*ALONE, nodes=3, release=3)
-    for node in cluster.nodes:
-        node.stop()
-        node.run()
-    linked(*cluster.nodes)
-    assert all("in_flight" not in row for row in repair(cluster)[1]["peers"])
-    cluster.finalize()
-    eventually(lambda: all("in_flight" in row for row in repair(cluster)[1]["peers"]), "cuts")

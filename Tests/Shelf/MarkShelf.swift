@@ -42,6 +42,15 @@ public struct MarkShelf {
         sketch.toggle([id])
     }
 
+    /// Removes consents that a healthy peer lacks.
+    public mutating func drop(_ consents: [UnconfirmedConsent]) {
+        for consent in consents {
+            let rest: Mark = (marks[consent.key] ?? Mark()).withoutConsents(of: consent.origins)
+            remove(consent.key)
+            if !rest.isEmpty { merge(consent.key, rest) }
+        }
+    }
+
     /// The marks with these ids; `orChanged`, an id that leads to none stands for those that share
     /// its first 24 bits.
     public func found(_ ids: [UInt64], orChanged: Bool) -> [RepairFound] {
@@ -68,11 +77,9 @@ public struct MarkShelf {
 }
 
 extension RepairContext {
-    /// A cluster that is not finalized, so that its nodes compare without cuts.
-    public static let withoutCuts = RepairContext(
-        own: Origin(node: NodeID(raw: 1), epoch: Epoch(raw: 1)),
-        held: HeldSet(),
-        others: [],
-        usesCuts: false
-    )
+    /// A cluster of two linked nodes, in which no write is in flight.
+    public static func idle(with peer: NodeID) -> RepairContext {
+        let own: Origin = Origin(node: NodeID(raw: 1), epoch: Epoch(raw: 1))
+        return RepairContext(own: own, held: HeldSet(), others: [(peer, true)])
+    }
 }

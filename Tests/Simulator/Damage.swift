@@ -121,34 +121,10 @@ extension World {
         outcome.faults[.damage] != nil && !shells.contains { ledger.shows(dot, $0.disk) }
     }
 
-    /// Whether a disk has a consent that others lack: nobody takes it from who is in doubt, so
-    /// without cuts that node stays damaged for good.
-    private func isBeyondMending(_ shell: Shell) -> Bool {
-        shell.disk.truth.marks.contains { key, mark in
-            mark.covered.contains { dot in
-                shells.contains { !($0.disk.truth.marks[key]?.covers(dot) ?? false) }
-            }
-        }
-    }
-
-    /// The operator's last resort for who stays damaged while all works. The disk is wiped, and
-    /// joins.
-    func replaceUnmended() {
+    /// A node must not stay damaged while all works and the others have every durable write.
+    func checkMended() {
         for shell in shells where shell.core?.isDamaged == true && mayLose(shell) {
-            guard !swarm.usesCuts, isBeyondMending(shell) else {
-                return ledger.fail("repair: \(shell.name) stays damaged, and could be mended")
-            }
-            var chance = Dice(seed: seed, .damage, 2 * Self.firstNumber + shell.index)
-            crash(shell)
-            ledger.replaced(shell.index)
-            shell.saidGeneration = 0
-            shell.disk = Disk(node: NodeID(raw: chance.bits() | 1 << 63), repairs: true)
-            shell.backup = shell.disk
-            shell.livesCount = 0
-            outcome.faults[.wipe, default: 0] += 1
-            ledger.survives(on: shells.map(\.disk))
-            looksAtMajorities = true
-            timeline.at(now + 50 * millisecond, .start(shell.index, life: shell.life))
+            return ledger.fail("repair: \(shell.name) stays damaged, and could be mended")
         }
     }
 

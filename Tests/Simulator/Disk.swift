@@ -128,18 +128,16 @@ struct Disk {
     }
 
     /// One page from one snapshot, as a shell reads it.
-    ///
-    /// - Parameter isTrusted: nil in a world without cuts.
     func page(
         _ request: PageRequest,
-        isTrusted: Bool?,
+        isTrusted: Bool,
         purged: PurgeOrders,
         bugs: SeededBugs
     ) -> PageRead {
         var assembly = PageAssembly(
             request,
             held: state.held,
-            isDamaged: isTrusted == false,
+            isDamaged: !isTrusted,
             purged: purged,
             bugs: bugs
         )
@@ -147,7 +145,7 @@ struct Disk {
             switch state.index[dot] {
             case .mark(let key):
                 if assembly.takesOrder(of: key.person.tenant) || assembly.joins(key) { continue }
-                if state.marks[key] == nil, isTrusted == true, !self.isDamaged {
+                if state.marks[key] == nil, isTrusted, !self.isDamaged {
                     assembly.passLost()
                     continue
                 }

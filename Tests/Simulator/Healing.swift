@@ -40,7 +40,7 @@ extension World {
             acceptHolds()
             repeatPurges(at: shells[round % shells.count])
             // A damaged node may have to wait for a joiner, who pulls everything first.
-            if round == Self.mendingRounds + pullRounds { replaceUnmended() }
+            if round == Self.mendingRounds + pullRounds { checkMended() }
         }
         ledger.fail("not healed in \(bound / 2) s: \(difference() ?? "")")
     }
@@ -79,11 +79,11 @@ extension World {
         let pause = Cluster.Limits.joinPauseNanos + swarm.repairMillis * millisecond + unsettled
         let joiner =
             Cluster.Limits.joinPatienceNanos + UInt64(Cluster.Limits.joinTriesCount) * pause
-        let replaced = swarm.damageMillis > 0 ? 2 * Self.mendingRounds + pullRounds : 0
-        return replaced + rounds + Int(joiner / 500_000_000)
+        let mending = swarm.damageMillis > 0 ? 2 * Self.mendingRounds + pullRounds : 0
+        return mending + rounds + Int(joiner / 500_000_000)
     }
 
-    /// Half seconds after which a node that is still damaged is replaced: two rounds of the slowest
+    /// Half seconds after which a damaged node must have been mended: two rounds of the slowest
     /// background with six others, and what two joiners may take, for whom it may have to wait:
     /// each tries the other, and the damaged one, ten times before it goes on without them.
     private static let mendingRounds = 200

@@ -55,7 +55,7 @@ struct LineStory {
         (swarm.votersCount, swarm.edgesCount, swarm.cachesCount) = (3, 1, 0)
         (swarm.holderFaults, swarm.stops, swarm.undoes) = ([], nil, false)
         (swarm.commandMillis, swarm.damageMillis) = (0, 0)
-        (swarm.comparesOnly, swarm.corrupts, swarm.usesCuts) = (false, false, true)
+        (swarm.comparesOnly, swarm.corrupts) = (false, false)
         (swarm.writeMillis, swarm.checkMillis, swarm.faultMillis) = (400, 100, 2_000)
         (swarm.boundMillis, swarm.delayMicros) = (5_000, min(swarm.delayMicros, 5_000))
         if !hasFaults { swarm.lossThousandths = 0 }

@@ -30,7 +30,7 @@ enum WrongPurgeRule: Hashable {
         case .bug(.purgedTenantVouched): swarm.cachesCount > 0
         case .mistake(.lateWriteRefused): swarm.cachesCount > 0 && swarm.cacheWrites
         case .mistake(.digestNotUpdated): swarm.repairMillis > 0
-        case .mistake(.damagedNodeWaits): swarm.damageMillis > 0 && swarm.usesCuts
+        case .mistake(.damagedNodeWaits): swarm.damageMillis > 0
         default: true
         }
     }

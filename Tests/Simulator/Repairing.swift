@@ -60,7 +60,6 @@ extension World {
             own: core.own,
             held: core.held,
             others: others(of: shell),
-            usesCuts: swarm.usesCuts,
             ordersHash: shell.purges.comparisonHash,
             lines: core.lines,
             peersOnSlowLines: core.peersOnSlowLines
@@ -227,7 +226,7 @@ extension World {
                 ?? false
         else { return }
         if swarm.corrupts { checkTrusted(shell) }
-        if swarm.usesCuts { ledger.mayLoseConsents = true }
+        ledger.mayLoseConsents = true
         shell.disk.forgetDamage()
         reach(.trustedAgain)
         step(shell, .repaired)

@@ -79,11 +79,12 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
         }
     }
 
-    @Test("repair with cuts breaks no promise, and is clean under writes")
+    @Test("repair breaks no promise, and is clean under writes")
     func cuts() {
         guard !isRerun, number("QUELL_SIM_SECONDS") == nil else { return }
         var campaign = Campaign()
-        let seeds = (Swarm.firstSeedWithCuts...).lazy.filter { Swarm(seed: $0).usesCuts }
+        let seeds = (Swarm.firstSeedWithVerdicts...).lazy
+            .filter { Swarm(seed: $0).repairMillis > 0 }
         for seed in seeds.prefix(12) {
             let outcome = simulate(seed: seed)
             campaign.add(outcome)
@@ -96,7 +97,7 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
     func corruption() {
         guard !isRerun, number("QUELL_SIM_SECONDS") == nil else { return }
         var campaign = Campaign()
-        let seeds = (Swarm.firstSeedWithCuts...).lazy.filter { Swarm(seed: $0).corrupts }
+        let seeds = (Swarm.firstSeedWithVerdicts...).lazy.filter { Swarm(seed: $0).corrupts }
         for seed in seeds.prefix(8) {
             let outcome = simulate(seed: seed)
             campaign.add(outcome)
@@ -190,14 +191,16 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
         guard environment["QUELL_BUG"].map({ $0 == bug.rawValue }) ?? true else { return }
         let searched = number("QUELL_BUG_SEEDS")
         guard let first = try searched == nil ? findingSeed(bug) : 0 else { return }
-        let limit = first + (searched ?? 60)
+        let count: Int = Int(searched ?? 60)
         let began = ContinuousClock.now
-        for seed in first..<limit {
+        let seeds = (first...).lazy.filter { (seed: UInt64) -> Bool in
             // Their rules are not at work without any.
             let swarm = Swarm(seed: seed, Trim(), bug: bug)
-            if SeededBugs.Bug.ofCaches.contains(bug), swarm.cachesCount == 0 { continue }
-            if SeededBugs.Bug.ofCuts.contains(bug), !swarm.comparesOnly { continue }
-            if SeededBugs.Bug.ofCorruption.contains(bug), !swarm.corrupts { continue }
+            if SeededBugs.Bug.ofCaches.contains(bug), swarm.cachesCount == 0 { return false }
+            if SeededBugs.Bug.ofCuts.contains(bug), !swarm.comparesOnly { return false }
+            return !SeededBugs.Bug.ofCorruption.contains(bug) || swarm.corrupts
+        }
+        for seed in seeds.prefix(count) {
             let outcome = simulate(seed: seed, bug: bug)
             guard let violation = outcome.violation else { continue }
             print("\(bug.rawValue): seed \(seed), \(ContinuousClock.now - began)")
@@ -206,7 +209,7 @@ private func report(_ seed: UInt64, _ outcome: Outcome) {
             guard searched != nil || outcome.steps < Self.shrunkSteps else { return }
             return shrinks(seed, bug, outcome, runs: searched == nil ? 24 : 2_000)
         }
-        Issue.record("\(bug.rawValue) is not found from seed \(first) to \(limit)")
+        Issue.record("\(bug.rawValue) is not found in \(count) worlds from seed \(first)")
     }
 
     /// The small failure is none but the large one, and its line leads back to it.

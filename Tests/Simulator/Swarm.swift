@@ -33,9 +33,7 @@ struct Swarm: CustomStringConvertible {
     var repairMillis: UInt64 = 0
     /// Between two damages; 0 for none.
     var damageMillis: UInt64 = 0
-    /// Whether comparisons judge against cuts, as in a cluster that is finalized at format 4.
-    var usesCuts = false
-    /// Whether they are dry runs among disks that lose nothing, so that each must be clean.
+    /// Whether comparisons are dry runs among disks that lose nothing, so that each must be clean.
     var comparesOnly = false
     /// Whether damage also flips bits and plants consents, on up to two nodes at once.
     var corrupts = false
@@ -107,7 +105,7 @@ struct Swarm: CustomStringConvertible {
         reachesEdge = Self.edgeSeeds.contains(seed)
         drawCaches(seed)
         drawStops(seed)
-        drawCuts(seed)
+        drawVerdicts(seed)
         hasRunningClocks = !Self.worldsBeforeRunningClocks.contains(seed)
         if reachesEdge { prepareCachesForRecovery() }
     }
@@ -128,16 +126,15 @@ struct Swarm: CustomStringConvertible {
     ])
 
     /// Seeds below this one keep the worlds in which they find the seeded bugs of Seeds.txt.
-    static let firstSeedWithCuts: UInt64 = 1_000
+    static let firstSeedWithVerdicts: UInt64 = 1_000
 
-    /// Whether repair uses cuts, and whether its verdicts are checked.
-    private mutating func drawCuts(_ seed: UInt64) {
+    /// Whether repair's verdicts are checked, in dry runs or with corrupt records.
+    private mutating func drawVerdicts(_ seed: UInt64) {
         var dice = Dice(seed: seed ^ 0x6375_7473)
-        guard repairMillis > 0, seed >= Self.firstSeedWithCuts,
+        guard repairMillis > 0, seed >= Self.firstSeedWithVerdicts,
             !Self.worldsBeforeUndo.contains(seed)
         else { return }
-        usesCuts = dice.thousandths(850)
-        guard usesCuts, votersCount + edgesCount > 1 else { return }
+        guard dice.thousandths(850), votersCount + edgesCount > 1 else { return }
         guard dice.thousandths(350) else {
             corrupts = damageMillis > 0 && dice.thousandths(800)
             // Undos are judged by invariants that know of no corrupt records. Only `edgeSeeds` get
@@ -252,7 +249,7 @@ struct Swarm: CustomStringConvertible {
         window \(bounds.pushWindowCount), page \(bounds.pageDotsCount), recent \
         \(bounds.recentChangesCount), a command every \(commandMillis) ms, \
         repair every \(repairMillis) ms, damage every \(damageMillis) ms, \
-        cuts \(usesCuts), dry \(comparesOnly), corrupts \(corrupts), \
+        dry \(comparesOnly), corrupts \(corrupts), \
         late by \(lateMillis) ms, undo \(undoes), caches \(cachesCount), told \
         \(cacheBounds.interestNanos > 0), written at \(cacheWrites), \
         stops \(stops.map { "\($0)" } ?? "none"), purges at \(purgeMillis) ms, \

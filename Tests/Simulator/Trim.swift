@@ -165,7 +165,7 @@ extension Swarm {
 
 extension SeededBugs.Bug {
     /// Rules by which repair tells lost records from writes in flight.
-    static let ofCuts: [Self] = [.cutOfTwo, .cutNotAwaited, .cutsNotUsed, .cutBeforeRows]
+    static let ofCuts: [Self] = [.cutOfTwo, .cutNotAwaited, .cutBeforeRows]
 
     /// Rules by which corrupt records are found and mended.
     static let ofCorruption: [Self] = [

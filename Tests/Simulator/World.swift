@@ -187,10 +187,9 @@ final class World {
         case .stored(let index, _, let event): step(shells[index], event)
         case .checkpoint(let index, let life): checkpoint(shells[index], life)
         case .page(let index, _, let request):
-            let isTrusted = swarm.usesCuts ? shells[index].core?.isDamaged == false : nil
             let read: PageRead = shells[index].disk.page(
                 request,
-                isTrusted: isTrusted,
+                isTrusted: shells[index].core?.isDamaged == false,
                 purged: shells[index].purges.orders,
                 bugs: SeededBugs(swarm.bugs)
             )

@@ -153,7 +153,7 @@ struct RepairPlayer: Player {
             var effects: [RepairEffect] = []
             sides[at].machine.step(
                 event,
-                in: .withoutCuts,
+                in: .idle(with: sides[1 - at].node),
                 now: RunningTime(nanos: nanos),
                 into: &effects
             )
@@ -190,7 +190,10 @@ struct RepairPlayer: Player {
             lines.append("\(name) logs \(people(rows))")
             for row in rows { sides[at].shelf.merge(row.key, row.mark) }
             events.append((at, .stored(id)))
-        case .exchanged, .drop: lines.append("\(name): \(effect)")
+        case .drop(let consents):
+            lines.append("\(name) removes \(consents.count) consents")
+            sides[at].shelf.drop(consents)
+        case .exchanged: lines.append("\(name): \(effect)")
         case .again: events.append((at, .turned))
         case .proved(let node, _): lines.append("\(name) has proof: equal to n\(node.raw)")
         case .report(let report):
@@ -235,12 +238,18 @@ struct RepairPlayer: Player {
         case .list(let partition): "give me all ids of partition \(partition)"
         case .ids(let partition, let ids, _): "\(ids.count) ids of partition \(partition)"
         case .took: "took it"
-        case .done(let counts):
-            "done: \(counts.differences) differ, \(counts.given) given, \(counts.got) got, "
-                + "\(counts.roundTrips) round trips"
+        case .done: "I have sent all my marks"
         case .refused(let why): "no: \(why)"
-        case .askHeld, .held, .unresolved, .shared, .verdict, .unconfirmed, .verify, .verified:
-            "\(message)"
+        case .askHeld: "which writes do you hold?"
+        case .held(_, let held, _): "I hold \(held.count) writes"
+        case .unresolved(let ids): "\(ids.count) of those marks have changed; give me yours"
+        case .shared(let keys): "I lacked something of \(keys.count) marks that I sent"
+        case .verdict(let counts) where counts.roundTrips == 0: "I lacked \(counts.given) marks"
+        case .verdict(let counts):
+            "verdict: \(counts.differences) differ, \(counts.given) given, \(counts.got) got, "
+                + "\(counts.roundTrips) round trips"
+        case .unconfirmed(let consents): "I lack \(consents.count) of your consents"
+        case .verify, .verified: "\(message)"
         }
     }
 

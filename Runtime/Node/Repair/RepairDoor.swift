@@ -109,7 +109,6 @@ final class RepairDoor: RepairControl {
             own: node.core.own,
             held: node.core.held,
             others: others.map { ($0.node, $0.isLinked) },
-            usesCuts: node.catalog.has(.repairCuts),
             ordersHash: isCurrent ? node.purges.progress.comparisonHash : nil,
             lines: node.core.lines,
             peersOnSlowLines: node.core.peersOnSlowLines

@@ -70,7 +70,7 @@ public struct Repair: Sendable {
     }
 
     /// Whether a conversation waits for the own log to commit the writes of a cut.
-    public var isCatchingUp: Bool { sessions.contains { $0.judge?.phase == .catchingUp } }
+    public var isCatchingUp: Bool { sessions.contains { $0.judge.phase == .catchingUp } }
 
     /// Takes one event and appends what must be done.
     public mutating func step(
@@ -85,12 +85,12 @@ public struct Repair: Sendable {
         case .frozen(let sketch, let marksCount):
             isFreezing = false
             for at in sessions.indices {
-                let isJudging = sessions[at].judge?.phase == .checkpointing
+                let isJudging = sessions[at].judge.phase == .checkpointing
                 let isAwaited = sessions[at].phase == .freezing && sessions[at].isFreezeOrdered
                 if isAwaited || isJudging && sketch == nil {
                     frozen(at, sketch, marksCount, now: now, &effects)
                 }
-                sessions[at].judge?.checkpointed()
+                sessions[at].judge.checkpointed()
             }
         case .received(let id, .askHeld(let nonce)):
             // Of a damaged state, only the writes of this run are known to be whole.
@@ -100,7 +100,7 @@ public struct Repair: Sendable {
             with(id) { $0.heardAt = now }
         case .received(let id, .held(let nonce, let held, let isDamaged)):
             for at in sessions.indices {
-                sessions[at].judge?.told(held, by: id.peer, isDamaged: isDamaged, nonce: nonce)
+                sessions[at].judge.told(held, by: id.peer, isDamaged: isDamaged, nonce: nonce)
             }
         case .received(let id, .unconfirmed(let consents)): drop(consents, of: id, &effects)
         case .received(let id, .open(let state)):
@@ -114,7 +114,7 @@ public struct Repair: Sendable {
         case .listed(let id, let ids):
             with(id) { $0.listed(ids, now: now, &effects) }
         case .stored(let id):
-            with(id) { $0.stored(now: now, &effects) }
+            with(id) { $0.stored(now: now) }
         case .unlinked(let node):
             for at in sessions.indices where sessions[at].id.peer == node {
                 sessions[at].failure = .unreachable
@@ -188,7 +188,6 @@ public struct Repair: Sendable {
             id,
             isInitiator: true,
             isDry: current.isDry,
-            usesCuts: context.usesCuts && !bugs.has(.cutsNotUsed),
             now: now,
             bugs: bugs
         )
@@ -201,13 +200,13 @@ public struct Repair: Sendable {
 
     private mutating func freezeIfNeeded(_ effects: inout [RepairEffect]) {
         let isNeeded = sessions.contains {
-            $0.phase == .freezing || $0.judge?.phase == .needsCheckpoint
+            $0.phase == .freezing || $0.judge.phase == .needsCheckpoint
         }
         guard !isFreezing, isNeeded else { return }
         isFreezing = true
         for at in sessions.indices {
             sessions[at].isFreezeOrdered = true
-            sessions[at].judge?.checkpointOrdered()
+            sessions[at].judge.checkpointOrdered()
         }
         effects.append(.freeze)
     }
@@ -227,7 +226,6 @@ public struct Repair: Sendable {
             marksCount: marksCount,
             isDamaged: isDamaged || isJoining,
             isDry: sessions[at].isDry,
-            usesCuts: sessions[at].judge != nil,
             ordersHash: sessions[at].ordersHash ?? 0
         )
         if sessions[at].isInitiator {
@@ -280,19 +278,13 @@ public struct Repair: Sendable {
         // A guest that begins anew has given up what it began before.
         sessions.removeAll { !$0.isInitiator && $0.id.peer == id.peer }
         let isTheirs = (id.number % 2 == 0) == (id.peer < own)
-        var guest = RepairSession(
-            id,
-            isInitiator: false,
-            isDry: state.isDry,
-            usesCuts: state.usesCuts,
-            now: now,
-            bugs: bugs
-        )
+        var guest = RepairSession(id, isInitiator: false, isDry: state.isDry, now: now, bugs: bugs)
         guest.heard(.open(state), now: now)
         // All that is not here yet would count as a difference, and be pushed a second time.
         guard !isJoining || !isTheirs else { return guest.send(.refused(.busy), &effects) }
         guard isTheirs, sessions.count(where: { !$0.isInitiator }) < Limits.repairGuestsCount
         else { return guest.send(.refused(isTheirs ? .busy : .confused), &effects) }
+        guard state.usesCuts else { return guest.postpone(&effects) }
         guard let ordersHash, ordersHash == state.ordersHash || bugs.has(.comparesAcrossOrders)
         else { return guest.postpone(&effects) }
         guest.ordersHash = ordersHash
@@ -406,7 +398,7 @@ extension RepairReport {
     fileprivate mutating func add(_ session: RepairSession) {
         bytesSent += session.bytesSent
         bytesReceived += session.bytesReceived
-        if session.judge != nil { inFlight = (inFlight ?? 0) + (session.counts?.inFlight ?? 0) }
+        inFlight = (inFlight ?? 0) + (session.counts?.inFlight ?? 0)
         guard let counts = session.counts else {
             // Equal: one question, one answer.
             if session.isEqual { roundTrips += 1 }

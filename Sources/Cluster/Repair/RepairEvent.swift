@@ -76,7 +76,7 @@ public struct RepairReport: Equatable, Sendable {
     public var isDoubted = false
     /// Keys that differed.
     public var differences: UInt64 = 0
-    /// Keys that differed only by writes in flight; nil in a comparison without cuts.
+    /// Keys that differed only by writes in flight; nil if no conversation began.
     public var inFlight: UInt64?
     /// The nodes whose writes an incomplete comparison lacked.
     public var missing: [NodeID] = []

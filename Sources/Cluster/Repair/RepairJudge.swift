@@ -21,8 +21,6 @@ public struct RepairContext: Sendable {
     public let held: HeldSet
     /// Every other member that stores records.
     public let others: [(node: NodeID, isLinked: Bool)]
-    /// Whether all nodes understand cuts: the cluster is finalized at format 4 or later.
-    public let usesCuts: Bool
     /// `PurgeProgress.comparisonHash`: 0 without purges, and nil while one is unfinished.
     public let ordersHash: UInt64?
     /// `Core.lines`.
@@ -35,7 +33,6 @@ public struct RepairContext: Sendable {
         own: Origin,
         held: HeldSet,
         others: [(node: NodeID, isLinked: Bool)],
-        usesCuts: Bool,
         ordersHash: UInt64? = 0,
         lines: Lines = Lines(),
         peersOnSlowLines: [NodeID] = []
@@ -46,7 +43,6 @@ public struct RepairContext: Sendable {
         self.own = own
         self.held = held
         self.others = others
-        self.usesCuts = usesCuts
     }
 
     /// Nil, which postpones a comparison, during a purge or while pulls need this peer's line.

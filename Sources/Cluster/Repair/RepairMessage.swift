@@ -11,8 +11,8 @@
 //        marks    ──────────────────────►
 //                 ◄──────────────────────  done
 //
-// From format 4 on, `open` asks for cuts: each side judges the rows that it receives before it
-// merges them (RepairJudge.swift), and the conversation ends in a verdict (RepairVerdict.swift).
+// Each side judges the rows that it receives before it merges them (RepairJudge.swift), and the
+// conversation ends in a verdict (RepairVerdict.swift).
 //
 // `took` answers each bulk message, so that at most a window of them is under way. A conversation
 // is named by a number that its initiator chose: even for the smaller node id of the two, odd for
@@ -73,6 +73,8 @@ public struct RepairState: Equatable, Sendable {
     /// Nothing shall be changed.
     public let isDry: Bool
     /// Rows are judged against a cut, so that writes in flight are no differences.
+    ///
+    /// Only a node of 0.9.0 that has no settings yet opens without it, and is told to try again.
     public let usesCuts: Bool
     /// The hash of its purge orders; 0 without any.
     public let ordersHash: UInt64
@@ -83,7 +85,7 @@ public struct RepairState: Equatable, Sendable {
         marksCount: UInt64,
         isDamaged: Bool,
         isDry: Bool,
-        usesCuts: Bool = false,
+        usesCuts: Bool = true,
         ordersHash: UInt64 = 0
     ) {
         self.ordersHash = ordersHash
@@ -107,9 +109,9 @@ public struct RepairCounts: Equatable, Sendable {
     public var floorBytes: UInt64 = 0
     /// How often one side waited for the other.
     public var roundTrips: UInt16 = 0
-    /// Keys that differed only by writes in flight; in a verdict only.
+    /// Keys that differed only by writes in flight.
     public var inFlight: UInt64 = 0
-    /// What was not compared or not certain; in a verdict only.
+    /// What was not compared or not certain.
     public var gaps = RepairGaps()
 
     /// Nothing yet.
@@ -146,7 +148,7 @@ public enum RepairMessage: Equatable, Sendable {
     case ids(partition: UInt16, [UInt64], isLast: Bool)
     /// One bulk message was taken in.
     case took
-    /// Everything is settled.
+    /// The peeling side has sent all its rows; the counts are 0.
     case done(RepairCounts)
     /// Not now.
     case refused(RepairRefusal)
@@ -166,20 +168,6 @@ public enum RepairMessage: Equatable, Sendable {
     case verify
     /// The answer: records with a wrong checksum, and whether the disk matched the sketch.
     case verified(damagedCount: UInt64, isEqual: Bool)
-
-    /// The first version of the protocol that has it.
-    var firstVersion: UInt16 {
-        switch self {
-        case .open(let state) where state.ordersHash != 0,
-            .opened(let state, _) where state.ordersHash != 0:
-            Feature.tenantPurge.firstFormat
-        case .open(let state), .opened(let state, _):
-            state.usesCuts ? Feature.repairCuts.firstFormat : 1
-        case .askHeld, .held, .unresolved, .shared, .verdict, .unconfirmed, .verify, .verified:
-            Feature.repairCuts.firstFormat
-        default: 1
-        }
-    }
 
     /// Whether it counts against the window until the other side has taken it in.
     var isBulk: Bool {

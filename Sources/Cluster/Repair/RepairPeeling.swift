@@ -42,7 +42,6 @@ struct RepairPeeling: Sendable {
     var missing: [UInt64] = []
     private var givenKeys: [UInt64] = []
     private var gotKeys: [UInt64] = []
-    private var floorBytes: UInt64 = 0
 
     /// The peer's samples of the global sketch.
     mutating func observe(_ checks: [UInt16], _ ours: Sketch) {
@@ -217,18 +216,12 @@ struct RepairPeeling: Sendable {
 
     /// Marks that only this side has.
     mutating func given(_ rows: [RepairRow]) {
-        for row in rows {
-            givenKeys.append(row.key.digest)
-            floorBytes += UInt64(row.encodedBytes)
-        }
+        givenKeys += rows.map(\.key.digest)
     }
 
     /// Marks that only the other side has.
     mutating func got(_ rows: [RepairRow], isLast: Bool) {
-        for row in rows {
-            gotKeys.append(row.key.digest)
-            floorBytes += UInt64(row.encodedBytes)
-        }
+        gotKeys += rows.map(\.key.digest)
         if isLast { wantsCount = max(0, wantsCount - 1) }
     }
 
@@ -242,15 +235,8 @@ struct RepairPeeling: Sendable {
         (decodedCount, min(decodedCount, givenKeys.count + gotKeys.count))
     }
 
-    /// What was settled: a key of which both sides had a mark of their own counts once.
-    var counts: RepairCounts {
-        var counts = RepairCounts()
-        counts.given = UInt64(givenKeys.count)
-        counts.got = UInt64(gotKeys.count)
-        counts.floorBytes = floorBytes
-        counts.differences = UInt64(Set(givenKeys).union(gotKeys).count)
-        return counts
-    }
+    /// Keys whose marks were sent: a key of which both sides had a mark of their own counts once.
+    var exchangedCount: UInt64 { UInt64(Set(givenKeys).union(gotKeys).count) }
 }
 
 extension MarkKey {

@@ -4,8 +4,8 @@
 //
 // Who has fewer marks gives cells, the other side peels: most often the one that has more knows
 // then what to push, and needs no ids on the wire. What goes out in bulk waits in an outbox until
-// the window has room and its marks are looked up; what comes in is answered with `took` when it is
-// committed, so a slow disk slows the sender and fills no memory.
+// the window has room and its marks are looked up; what comes in is answered with `took` when the
+// judge has room for more, so a slow disk slows the sender and fills no memory.
 
 import Suppression
 
@@ -40,8 +40,7 @@ struct RepairSession: Sendable {
     var mine = RepairState(digest: MarkDigest(), marksCount: 0, isDamaged: false, isDry: false)
     var theirs: RepairState?
     var peeling: RepairPeeling?
-    /// Nil in a conversation without cuts.
-    var judge: RepairJudge?
+    var judge: RepairJudge
     var tally = RepairTally()
     var counts: RepairCounts?
     var failure: RepairFailure?
@@ -61,15 +60,8 @@ struct RepairSession: Sendable {
     private var askedDepths: [UInt16] = []
     private var deepest: UInt16 = 0
 
-    init(
-        _ id: RepairID,
-        isInitiator: Bool,
-        isDry: Bool,
-        usesCuts: Bool,
-        now: RunningTime,
-        bugs: SeededBugs
-    ) {
-        judge = usesCuts ? RepairJudge(bugs: bugs) : nil
+    init(_ id: RepairID, isInitiator: Bool, isDry: Bool, now: RunningTime, bugs: SeededBugs) {
+        judge = RepairJudge(bugs: bugs)
         self.id = id
         self.bugs = bugs
         self.isInitiator = isInitiator
@@ -80,7 +72,7 @@ struct RepairSession: Sendable {
     /// Whether both sides have the same marks, writes in flight aside.
     var isEqual: Bool {
         if theirs?.digest == mine.digest { return true }
-        guard judge != nil, let counts else { return false }
+        guard let counts else { return false }
         return counts.differences == 0 && counts.gaps == RepairGaps()
     }
 
@@ -88,7 +80,7 @@ struct RepairSession: Sendable {
     var hasExchangedAll: Bool {
         guard failure == nil, !isOutdated else { return false }
         guard !isEqual else { return true }
-        guard !isDry, judge != nil, let gaps = counts?.gaps else { return false }
+        guard !isDry, let gaps = counts?.gaps else { return false }
         return !gaps.isCapped && !gaps.hasDamage
     }
 
@@ -156,12 +148,12 @@ struct RepairSession: Sendable {
         _ effects: inout [RepairEffect]
     ) {
         guard phase == .comparing else { return }
-        judge?.advance(id, context, cuts: &cuts, now: now, &effects)
-        while untaken > 0, judge?.hasRoom == true {
+        judge.advance(id, context, cuts: &cuts, now: now, &effects)
+        while untaken > 0, judge.hasRoom {
             untaken -= 1
             send(.took, &effects)
         }
-        if storing < Limits.repairWindowCount, let keys = judge?.nextKeys() {
+        if storing < Limits.repairWindowCount, let keys = judge.nextKeys() {
             effects.append(.read(id, keys))
         }
     }
@@ -241,13 +233,11 @@ struct RepairSession: Sendable {
             send(.took, &effects)
             guard let step = peeling?.listed(theirs: ids, partition, isLast: isLast) else { return }
             carryOut(step, &effects)
-        case .done(let counts):
+        case .done:
             guard peeling == nil else { return end(.confused, &effects) }
-            guard judge == nil else { return tally.isClosing = true }
-            self.counts = counts
-            phase = .ended
+            tally.isClosing = true
         case .unresolved(let ids):
-            guard peeling != nil, judge != nil, ids.count <= Limits.repairLookUpsCount else {
+            guard peeling != nil, ids.count <= Limits.repairLookUpsCount else {
                 return end(.confused, &effects)
             }
             if !bugs.has(.changedRecordsSkipped) { queue(.near(ids)) }
@@ -288,44 +278,36 @@ struct RepairSession: Sendable {
         _ effects: inout [RepairEffect]
     ) {
         if peeling != nil { peeling?.got(rows, isLast: isLast) }
-        if judge != nil {
-            guard untaken < Limits.repairUntakenCount else { return end(.confused, &effects) }
-            let ignoresConsents = bugs.has(.falseConsentKept) && theirs?.isDamaged == true
-            judge?.add(ignoresConsents ? rows.compactMap(\.suppressing) : rows)
-            untaken += 1
-        } else if !merge(rows, &effects) {
-            send(.took, &effects)
-        }
+        guard untaken < Limits.repairUntakenCount else { return end(.confused, &effects) }
+        let ignoresConsents = bugs.has(.falseConsentKept) && theirs?.isDamaged == true
+        judge.add(ignoresConsents ? rows.compactMap(\.suppressing) : rows)
+        untaken += 1
     }
 
-    /// - Returns: whether anything is merged.
-    private mutating func merge(_ rows: [RepairRow], _ effects: inout [RepairEffect]) -> Bool {
+    private mutating func merge(_ rows: [RepairRow], _ effects: inout [RepairEffect]) {
         // Whose marks are in doubt may add a reason not to write to somebody, and lift none.
         let isDoubted = theirs?.isDamaged ?? true
         let trusted = isDoubted ? rows.compactMap(\.suppressing) : rows
-        guard !isDry, !trusted.isEmpty else { return false }
+        guard !isDry, !trusted.isEmpty else { return }
         storing += 1
         effects.append(.merge(id, trusted))
-        return true
     }
 
     /// This node's marks for the keys that the judge asked for were read.
     mutating func read(_ ours: [Mark?], now: RunningTime, _ effects: inout [RepairEffect]) {
         heardAt = now
-        if !isDry, !isOutdated, !mine.isDamaged, theirs?.isDamaged == true,
-            let consents = judge?.unconfirmed(by: ours, of: id.peer), !consents.isEmpty
-        {
-            send(.unconfirmed(consents), &effects)
+        if !isDry, !isOutdated, !mine.isDamaged, theirs?.isDamaged == true {
+            let consents: [UnconfirmedConsent] = judge.unconfirmed(by: ours, of: id.peer)
+            if !consents.isEmpty { send(.unconfirmed(consents), &effects) }
         }
-        _ = merge(judge?.judge(against: ours) ?? [], &effects)
+        merge(judge.judge(against: ours), &effects)
     }
 
     /// What was merged is committed.
-    mutating func stored(now: RunningTime, _ effects: inout [RepairEffect]) {
+    mutating func stored(now: RunningTime) {
         guard storing > 0 else { return }
         heardAt = now
         storing -= 1
-        if judge == nil { send(.took, &effects) }
     }
 
     // MARK: reads
@@ -351,11 +333,9 @@ struct RepairSession: Sendable {
         let here = Set(found.filter(\.isExact).map(\.id))
         switch reading {
         case .rows(let ids, true, let isLast):
-            if judge != nil {
-                tally.sentKeys.formUnion(rows.map(\.key.digest))
-                let unresolved = ids.filter { !here.contains($0) }
-                if !unresolved.isEmpty { send(.unresolved(unresolved), &effects) }
-            }
+            tally.sentKeys.formUnion(rows.map(\.key.digest))
+            let unresolved = ids.filter { !here.contains($0) }
+            if !unresolved.isEmpty { send(.unresolved(unresolved), &effects) }
             give(rows, isLast: isLast, &effects)
         case .rows(let ids, false, _):
             peeling?.missing.append(contentsOf: ids.filter { !here.contains($0) })
@@ -365,13 +345,13 @@ struct RepairSession: Sendable {
         }
         reading = nil
         heardAt = now
-        judge?.gaps.formUnion(gaps)
+        judge.gaps.formUnion(gaps)
     }
 
     private mutating func push(_ rows: [RepairRow], _ effects: inout [RepairEffect]) {
         peeling?.given(rows)
-        // With cuts only the peer can tell whether it lacks them, in a dry run too.
-        if !isDry || judge != nil, !rows.isEmpty {
+        // Only the peer can tell whether it lacks them, in a dry run too.
+        if !rows.isEmpty {
             hasPushed = true
             give(rows, isLast: false, &effects)
         }
@@ -456,13 +436,7 @@ struct RepairSession: Sendable {
             var budget = Limits.repairWindowCount
             return pump(&budget, &effects)
         }
-        guard peeling.wantsCount == 0 else { return }
-        guard judge == nil else { return close(peeling, &effects) }
-        var counts = peeling.counts
-        counts.roundTrips = roundTrips
-        self.counts = counts
-        send(.done(counts), &effects)
-        phase = .ended
+        if peeling.wantsCount == 0 { close(peeling, &effects) }
     }
 }
 

@@ -1,4 +1,4 @@
-// The end of a conversation that uses cuts: both sides add up what their judges found.
+// The end of a conversation: both sides add up what their judges found.
 //
 //     the side that peels                 the other side
 //        done      ──────────────────────►  all my rows are sent
@@ -26,13 +26,11 @@ struct RepairTally: Sendable {
 
 extension RepairSession {
     /// Whether all rows that came are judged and stored, and all that this side owes is sent.
-    private var isJudged: Bool { isQuiet && judge?.isIdle == true }
+    private var isJudged: Bool { isQuiet && judge.isIdle }
 
     /// The side that gives cells answers `done` once it has judged every row.
     mutating func tellVerdict(_ effects: inout [RepairEffect]) {
-        guard phase == .comparing, tally.isClosing, !tally.isTold, isJudged, let judge else {
-            return
-        }
+        guard phase == .comparing, tally.isClosing, !tally.isTold, isJudged else { return }
         let shared = judge.faults.intersection(tally.sentKeys).sorted()
         tally.sentKeys = []
         for first in stride(from: 0, to: shared.count, by: Limits.repairIDsCount) {
@@ -54,15 +52,15 @@ extension RepairSession {
             tally.isClosing = true
             send(.done(RepairCounts()), &effects)
         }
-        guard isJudged, let judge, var counts = tally.theirs else { return }
+        guard isJudged, var counts = tally.theirs else { return }
         counts.got = UInt64(judge.faults.count)
         counts.floorBytes += judge.faultBytes
         counts.differences = counts.given + UInt64(judge.faults.subtracting(tally.sharedKeys).count)
-        let exchanged = peeling.counts.differences
+        let exchanged = peeling.exchangedCount
         counts.inFlight = exchanged - min(exchanged, counts.differences)
         counts.gaps.formUnion(judge.gaps)
         counts.gaps.isCapped = counts.gaps.isCapped || peeling.isCapped
-        // One more than without cuts: the wait for the cut, which both sides spend at once.
+        // One more for the wait for the cut, which both sides spend at once.
         counts.roundTrips = roundTrips + 1
         self.counts = counts
         send(.verdict(counts), &effects)

@@ -156,7 +156,7 @@ enum FuzzPeer {
         var rollout = Rollout(own: own.node, voters: voters)
         var (asked, said): ([RepairEffect], [RolloutEffect]) = ([], [])
         let peer = NodeID(raw: 2)
-        let near = RepairContext(own: own, held: HeldSet(), others: [(peer, true)], usesCuts: true)
+        let near = RepairContext(own: own, held: HeldSet(), others: [(peer, true)])
         var now = RunningTime(nanos: 10 * second)
         var instant: Instant = at(seconds: 10)
         rollout.step(.linked(peer), now: instant, into: &said)
