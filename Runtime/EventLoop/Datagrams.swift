@@ -4,6 +4,7 @@
 // whoever sends packets repeats them by rules of its own. So there is no bound to keep here.
 
 internal import CUV
+internal import Suppression
 
 /// Who hears of packets, on the loop's thread.
 public protocol DatagramsOwner: AnyObject {
@@ -26,13 +27,10 @@ public struct DatagramAddress: Sendable {
     ///
     /// Errors: `addressInvalid`.
     public init(_ text: [UInt8]) throws(LoopError) {
-        let whole = String(decoding: text, as: UTF8.self)
-        guard let colon = text.lastIndex(of: 0x3A),
-            let port = Int(String(decoding: text[(colon + 1)...], as: UTF8.self))
-        else { throw .addressInvalid(whole) }
-        var host = text[..<colon]
-        if host.first == 0x5B, host.last == 0x5D { host = host.dropFirst().dropLast() }
-        socket = try SocketAddress(host: String(decoding: host, as: UTF8.self), port: port)
+        guard let place = HostAndPort(text) else {
+            throw .addressInvalid(String(decoding: text, as: UTF8.self))
+        }
+        socket = try SocketAddress(host: place.host, port: place.port)
     }
 }
 

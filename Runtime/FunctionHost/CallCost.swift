@@ -1,6 +1,7 @@
 // What one call through the host costs, for `make bench`: the same module is driven from C beside
 // it (Tests/Benchmarks/callcost.c), and the two figures are divided.
 
+import Disk
 import Foundation
 import FunctionKit
 import Glibc
@@ -66,11 +67,7 @@ enum CallCost {
         return withExtendedLifetime(guest) { "\(nanos) \(early) \(residentBytes())" }
     }
 
-    private static func residentBytes() -> Int {
-        let statm = FileManager.default.contents(atPath: "/proc/self/statm") ?? Data()
-        let pages = String(decoding: statm, as: UTF8.self).split(separator: " ").dropFirst().first
-        return (pages.flatMap { Int($0) } ?? 0) * sysconf(Int32(_SC_PAGESIZE))
-    }
+    private static func residentBytes() -> Int { ProcessMemory()?.residentBytes ?? 0 }
 
     private static func loop(
         _ guest: Guest,

@@ -11,6 +11,7 @@
 // loop: the start-up, a thread of its own and the command line call it.
 
 import Crypto
+import Disk
 import Foundation
 import FunctionKit
 import Glibc
@@ -113,11 +114,7 @@ public final class Workshop: Sendable {
     /// Address space that this process has taken, and some to grow: the maps of a large store alone
     /// are hundreds of gigabytes, and an engine that does not fit beside them ends the process.
     private static func taken() -> Int {
-        let statm = FileManager.default.contents(atPath: "/proc/self/statm") ?? Data()
-        let pages = String(decoding: statm, as: UTF8.self).split(separator: " ").first.flatMap {
-            Int($0)
-        }
-        return (pages ?? 0) * sysconf(Int32(_SC_PAGESIZE)) + Limits.spareAddressBytes
+        (ProcessMemory()?.virtualBytes ?? 0) + Limits.spareAddressBytes
     }
 
     /// The first profile with which a child lives.

@@ -11,6 +11,7 @@
 package import CommandSupport
 import Foundation
 import Glibc
+import Suppression
 
 /// Where the kit's sources are.
 package struct FunctionKitSources {
@@ -356,11 +357,7 @@ package struct Toolchain {
                 lines.append("\(path) \(facts[.size] ?? 0) \(time)")
             } catch { throw Failure(.configuration, "\(path): cannot be read") }
         }
-        // FNV-1a: a name for a folder, nothing that anybody must trust.
-        let hash = lines.joined(separator: "\n").utf8.reduce(0xcbf2_9ce4_8422_2325 as UInt64) {
-            ($0 ^ UInt64($1)) &* 0x100_0000_01b3
-        }
-        return String(hash, radix: 16)
+        return String(FNV1a(lines.joined(separator: "\n").utf8).value, radix: 16)
     }
 
     private func compile(

@@ -2,6 +2,7 @@
 
 import EventLoop
 import Servers
+import Suppression
 import Token
 
 struct ConfigReader {
@@ -139,19 +140,13 @@ struct ConfigReader {
     func addresses(_ key: ConfigKey) throws(ConfigError) -> [PeerAddress] {
         var found: [PeerAddress] = []
         for text in list(key, default: []) {
-            let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-            guard parts.count >= 2, let port = Int(parts[parts.count - 1]),
-                (1...65_535).contains(port)
-            else {
+            guard let address = HostAndPort(text) else {
                 throw ConfigError(
                     "\(place(key)): `\(text)` is not a peer address; write 10.0.0.2:8103 or "
                         + "n2.example.com:8103"
                 )
             }
-            var host = parts.dropLast().joined(separator: ":")
-            if host.hasPrefix("["), host.hasSuffix("]") {
-                host = String(host.dropFirst().dropLast())
-            }
+            let (host, port): (String, Int) = (address.host, address.port)
             guard isNumericHost(host) || isHostName(host) else {
                 throw ConfigError(
                     "\(place(key)): `\(text)` is not a peer address; write 10.0.0.2:8103, "

@@ -5,7 +5,7 @@
 // the limit with the larger of two figures: the memory that the process had without batches plus
 // all reservations, and the memory that it has now, in case an estimate was too low.
 
-internal import Glibc
+internal import Disk
 internal import Synchronization
 
 /// Decides whether another large batch fits; any thread may use it.
@@ -45,7 +45,7 @@ public final class MemoryBudget: Sendable {
 
     /// `limitBytes` is the memory of the whole process, without the page cache.
     public convenience init(limitBytes: Int) {
-        self.init(limitBytes: limitBytes, usedBytes: MemoryBudget.anonymousBytes)
+        self.init(limitBytes: limitBytes, usedBytes: { ProcessMemory()?.anonymousBytes ?? 0 })
     }
 
     init(limitBytes: Int, usedBytes: @escaping @Sendable () -> Int) {
@@ -78,19 +78,5 @@ public final class MemoryBudget: Sendable {
             let left: Int = all.byTenant[tenant, default: 0] - bytes
             all.byTenant[tenant] = left > 0 ? left : nil
         }
-    }
-
-    /// The resident memory that the kernel cannot reclaim; 0 if `/proc` does not tell.
-    @Sendable private static func anonymousBytes() -> Int {
-        let descriptor: Int32 = unsafe open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return 0 }
-        defer { _ = close(descriptor) }
-        var text: [UInt8] = [UInt8](repeating: 0, count: 128)
-        let count: Int = unsafe read(descriptor, &text, 128)
-        // In pages: all, resident, and resident ones that belong to files (proc_pid_statm(5)).
-        let pages: [Int] = text.prefix(max(count, 0)).split(separator: 0x20).compactMap {
-            Int(String(decoding: $0, as: UTF8.self))
-        }
-        return pages.count < 3 ? 0 : (pages[1] - pages[2]) * Int(getpagesize())
     }
 }

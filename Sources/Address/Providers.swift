@@ -8,7 +8,7 @@ extension CanonicalAddress {
     /// The provider of the address that was read last; allocates nothing.
     public var provider: MailProvider {
         guard count > 0 else { return .unknown }
-        var hash = DomainHash()
+        var hash = FNV1a()
         var at: Int = CanonicalAddress.tagBytes + count - 1
         while at >= CanonicalAddress.tagBytes, block[at] != UInt8(ascii: "@") {
             hash.add(block[at])
@@ -18,13 +18,7 @@ extension CanonicalAddress {
     }
 }
 
-/// FNV-1a of a domain's bytes, last byte first.
-private struct DomainHash {
-    private(set) var value: UInt64 = 0xcbf2_9ce4_8422_2325
-
-    mutating func add(_ byte: UInt8) { value = (value ^ UInt64(byte)) &* 0x100_0000_01b3 }
-}
-
+/// By the hash of a domain's bytes, last byte first.
 private let providers: [UInt64: MailProvider] = {
     let domains: [MailProvider: String] = [
         .gmail: "gmail.com googlemail.com",
@@ -46,7 +40,7 @@ private let providers: [UInt64: MailProvider] = {
     var byHash: [UInt64: MailProvider] = [:]
     for (provider, list) in domains {
         for domain in list.split(separator: " ") {
-            var hash = DomainHash()
+            var hash = FNV1a()
             for byte in domain.utf8.reversed() { hash.add(byte) }
             byHash[hash.value] = provider
         }

@@ -6,6 +6,8 @@
 // The decoders are lenient, because they see text in which only some parts are encoded. They are
 // applied separately: in `email=ada%40example.com`, `=ad` is not quoted-printable.
 
+internal import Suppression
+
 enum TextDecoding {
     /// What the escape at the start of some bytes stands for, and its length.
     private typealias Escape = (bytes: [UInt8], length: Int)
@@ -207,12 +209,5 @@ enum TextDecoding {
         }
     }
 
-    private static func hexDigit(_ byte: UInt8) -> UInt32? {
-        switch byte {
-        case 0x30...0x39: UInt32(byte - 0x30)
-        case 0x41...0x46: UInt32(byte - 0x41) + 10
-        case 0x61...0x66: UInt32(byte - 0x61) + 10
-        default: nil
-        }
-    }
+    private static func hexDigit(_ byte: UInt8) -> UInt32? { byte.hexValue.map { UInt32($0) } }
 }

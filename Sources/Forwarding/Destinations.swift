@@ -3,6 +3,7 @@
 package import Client
 package import CommandSupport
 package import Foundation
+import Suppression
 import Token
 
 /// What became of a batch.
@@ -87,12 +88,7 @@ package final class RedisDestination: Destination {
 }
 
 /// The same for the same words.
-private func wordsID(_ words: [UInt8]) -> String { String(checksum(words), radix: 16) }
-
-/// FNV-1a.
-func checksum(_ bytes: some Sequence<UInt8>) -> UInt64 {
-    bytes.reduce(0xCBF2_9CE4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-}
+private func wordsID(_ words: [UInt8]) -> String { String(FNV1a(words).value, radix: 16) }
 
 /// Messages of a NATS subject.
 package final class NATSDestination: Destination {

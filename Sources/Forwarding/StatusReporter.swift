@@ -5,6 +5,7 @@ import Cluster
 import CommandSupport
 import Foundation
 import Glibc
+import Suppression
 import Wire
 
 /// Reports each change of the status, and otherwise at a fixed interval.
@@ -32,7 +33,7 @@ struct StatusReporter {
         var place: [UInt8] = host.map { UInt8(truncatingIfNeeded: $0) }
         if !state.hasPrefix("/") { place += Array(FileManager.default.currentDirectoryPath.utf8) }
         place += Array(state.utf8)
-        let id: UInt32 = UInt32(truncatingIfNeeded: checksum(place))
+        let id: UInt32 = UInt32(truncatingIfNeeded: FNV1a(place).value)
         try Files.replace(path, Array("\(id)\n".utf8), mode: 0o600)
         return id
     }

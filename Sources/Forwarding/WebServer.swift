@@ -4,6 +4,7 @@ import CCurl
 import Client
 import CommandSupport
 import Foundation
+import Suppression
 
 /// The response of a third party.
 struct WebResponse {
@@ -41,8 +42,7 @@ struct WebServer {
 
     /// Whether the host is a loopback address, for which a proxy would connect to itself.
     private var isLoopback: Bool {
-        let host: String = authority[..<(authority.lastIndex(of: ":") ?? authority.endIndex)]
-            .lowercased().filter { $0 != "[" && $0 != "]" }
+        let host: String = HostAndPort(authority)?.host.lowercased() ?? ""
         var bytes: [UInt8] = [UInt8](repeating: 0, count: 16)
         let asIPv6: String = host.contains(":") ? host : "::ffff:" + host
         guard unsafe inet_pton(AF_INET6, asIPv6, &bytes) == 1 else {

@@ -103,11 +103,9 @@ struct BounceScanner: Sendable {
     private func hashOfAddress(_ start: Int, _ end: Int) -> UInt64 {
         let hasCode: Bool =
             end - start > 4 && text[start + 3] == 0x2d && number(start, start + 3) >= 400
-        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-        for at in (hasCode ? start + 4 : start)..<end {
-            hash = (hash ^ UInt64(text[at])) &* 0x100_0000_01b3
-        }
-        return hash | 1 << 63
+        var hash: FNV1a = FNV1a()
+        for at in (hasCode ? start + 4 : start)..<end { hash.add(text[at]) }
+        return hash.value | 1 << 63
     }
 
     /// Takes codes, plain words or a host name; returns whether it ends with a reply code.

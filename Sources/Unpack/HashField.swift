@@ -1,6 +1,8 @@
 // MD5 and SHA-256 hashes of addresses, as suppression files write them: hexadecimal digits in
 // either case, perhaps after the `0x` or `\x` that databases print.
 
+import Suppression
+
 /// The first 128 bits of a hash, and which kind it is.
 struct AddressHash: Hashable {
     private var high: UInt64 = 0
@@ -51,18 +53,11 @@ struct HashField {
         guard digits.count == 32 || digits.count == 64 else { return nil }
         var bytes: [UInt8] = []
         for at in stride(from: digits.startIndex, to: digits.endIndex, by: 2) {
-            guard let high = value(digits[at]), let low = value(digits[at + 1]) else { return nil }
+            guard let high = digits[at].hexValue, let low = digits[at + 1].hexValue else {
+                return nil
+            }
             bytes.append(high << 4 | low)
         }
         return AddressHash(bytes)
-    }
-
-    private static func value(_ digit: UInt8) -> UInt8? {
-        switch digit {
-        case 0x30...0x39: digit - 0x30
-        case 0x41...0x46: digit - 0x37
-        case 0x61...0x66: digit - 0x57
-        default: nil
-        }
     }
 }

@@ -4,6 +4,8 @@
 // anew. Recursion is bounded by `limits.depth`, work by the byte count (each byte is looked at once
 // or twice) except for repeated names, which cost at most `limits.members` comparisons a name.
 
+internal import Suppression
+
 /// A position in a JSON text.
 struct JSONParser {
     private let limits: JSONLimits
@@ -226,13 +228,8 @@ extension JSONParser {
     private mutating func hex(_ bytes: Span<UInt8>) throws(JSONError) -> UInt16 {
         var value: UInt16 = 0
         for _ in 0..<4 {
-            switch peek(bytes) {
-            case let byte? where isDigit(byte):
-                value = value << 4 | UInt16(byte - UInt8(ascii: "0"))
-            case let byte? where (UInt8(ascii: "a")...UInt8(ascii: "f")).contains(byte | 0x20):
-                value = value << 4 | UInt16((byte | 0x20) - UInt8(ascii: "a") + 10)
-            default: throw expected("a hexadecimal digit")
-            }
+            guard let digit = peek(bytes)?.hexValue else { throw expected("a hexadecimal digit") }
+            value = value << 4 | UInt16(digit)
             index += 1
         }
         return value

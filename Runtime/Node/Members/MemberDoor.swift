@@ -355,10 +355,8 @@ extension VoterSet {
 extension PeerAddress {
     /// Splits `host:port`, brackets of IPv6 taken off; nil if it is none.
     init?(_ text: String) {
-        guard let colon = text.lastIndex(of: ":"), let port = Int(text[text.index(after: colon)...])
-        else { return nil }
-        let host = text[..<colon].drop { $0 == "[" }
-        self.init(host: String(host.last == "]" ? host.dropLast() : host), port: port)
+        guard let place = HostAndPort(text) else { return nil }
+        self.init(host: place.host, port: place.port)
     }
 }
 

@@ -3,7 +3,7 @@
 import AdminAPI
 import Backups
 import Cluster
-import Glibc
+import Disk
 import NodeCatalog
 import NodeConfig
 import NodeShared
@@ -66,12 +66,9 @@ extension NodeLoop {
         }
         metrics.listeners.sites.withLock { [figures = sites?.figures ?? []] in $0 = figures }
         metrics.listeners.keyExpiries.withLock { [expiries] in $0 = expiries }
-        // In pages: the size, the resident part, and how much of that is backed by files (proc(5)).
-        let pages = KernelFile.text("/proc/self/statm").split(separator: " ").compactMap { Int($0) }
-        if pages.count > 2 {
-            let pageBytes: Int = sysconf(Int32(_SC_PAGESIZE))
-            metrics.listeners.residentBytes.set(pages[1] * pageBytes)
-            metrics.listeners.anonymousBytes.set((pages[1] - pages[2]) * pageBytes)
+        if let memory = ProcessMemory() {
+            metrics.listeners.residentBytes.set(memory.residentBytes)
+            metrics.listeners.anonymousBytes.set(memory.anonymousBytes)
         }
         return MetricsPage.write(
             node: metrics,

@@ -203,12 +203,10 @@ extension PeerLink {
     /// the link has found it. A peer without an address gets none.
     private func packetAddress(of peer: PeerIdentity) -> DatagramAddress? {
         do { return try DatagramAddress(peer.address) } catch {
-            guard let port = peer.address.lastIndex(of: 0x3A),
-                let end = stream.peer.lastIndex(of: 0x3A)
+            guard let port = HostAndPort(peer.address)?.port,
+                let host = HostAndPort(stream.peer)?.host
             else { return nil }
-            do {
-                return try DatagramAddress(Array(stream.peer[..<end] + peer.address[port...]))
-            } catch { return nil }
+            return try? DatagramAddress(host: host, port: port)
         }
     }
 

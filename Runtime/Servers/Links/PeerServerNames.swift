@@ -50,8 +50,8 @@ extension PeerServer {
 
     /// Remembers where a peer that advertises a name has connected from.
     func noteInbound(_ link: PeerLink, of peer: PeerIdentity) {
-        guard let advertised = PeerServer.split(peer.address),
-            let source = PeerServer.split(link.stream.peer)
+        guard let advertised = HostAndPort(peer.address),
+            let source = HostAndPort(link.stream.peer)
         else { return }
         name(host: advertised.host, port: advertised.port)?.inbound = source.host
     }
@@ -96,14 +96,5 @@ extension PeerServer {
             name.failure = failure
             if let index { fallBackIfDue(index) }
         }
-    }
-
-    /// The parts of `host:port` or `[host]:port`.
-    private static func split(_ address: [UInt8]) -> (host: String, port: Int)? {
-        guard let colon: Int = address.lastIndex(of: UInt8(ascii: ":")),
-            let port: Int = Int(String(decoding: address[(colon + 1)...], as: UTF8.self))
-        else { return nil }
-        let host: String = String(decoding: address[..<colon], as: UTF8.self)
-        return (host.filter { $0 != "[" && $0 != "]" }, port)
     }
 }

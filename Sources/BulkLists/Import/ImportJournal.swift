@@ -10,6 +10,7 @@ import Client
 import ClientBulk
 import CommandSupport
 import Foundation
+import Suppression
 
 /// What became of the rows so far.
 struct ImportProgress: Codable, Equatable {
@@ -225,7 +226,7 @@ struct ImportJournal {
             bytes: bytes,
             seconds: about.st_mtim.tv_sec,
             nanoseconds: about.st_mtim.tv_nsec,
-            ends: ends.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+            ends: FNV1a(ends).value
         )
     }
 }

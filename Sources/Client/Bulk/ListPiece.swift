@@ -203,13 +203,12 @@ public struct ListPiece: Sendable {
         var hashes = Set<UInt64>(minimumCapacity: addresses.lines.count)
         let bytes = addresses.bytes.span
         for row in addresses.lines.indices {
-            // FNV-1a.
-            var hash: UInt64 = 0xCBF2_9CE4_8422_2325
+            var hash: FNV1a = FNV1a()
             for at in addresses.place(of: row) {
                 if bytes[at] == 0x2C || bytes[at] == 0x0A { break }
-                hash = (hash ^ UInt64(bytes[at] | 0x20)) &* 0x100_0000_01B3
+                hash.add(bytes[at] | 0x20)
             }
-            hashes.insert(hash)
+            hashes.insert(hash.value)
         }
         return hashes.union(exportedHashes)
     }

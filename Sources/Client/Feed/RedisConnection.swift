@@ -6,6 +6,8 @@
 // When a node fails, the next command goes to the next known node, which redirects it. The nodes of
 // a cluster are learned from CLUSTER NODES, so one address is enough to survive a failover.
 
+internal import Suppression
+
 /// A connection to whichever Redis node currently serves the caller's keys.
 final class RedisConnection {
     /// Errors after which the same command may succeed, here or on another node.
@@ -98,12 +100,12 @@ final class RedisConnection {
 
     /// Reads `HOST:PORT`, where IPv6 has no brackets and an empty host means the current one.
     private func endpoint(_ text: Substring, name: Substring = "") -> Endpoint? {
-        guard let colon = text.lastIndex(of: ":") else { return nil }
-        var host: String = String(name.isEmpty ? text[..<colon] : name)
+        guard let place = HostAndPort(text) else { return nil }
+        var host: String = name.isEmpty ? place.host : String(name)
         if host.isEmpty { host = current.host }
         if host.contains(":"), host.first != "[" { host = "[\(host)]" }
         let scheme: String = current.isSecure ? "https://" : ""
-        do { return try Endpoint("\(scheme)\(host)\(text[colon...])") } catch { return nil }
+        do { return try Endpoint("\(scheme)\(host):\(place.port)") } catch { return nil }
     }
 
     private func connect(to node: Endpoint) throws(ClientError) -> Dialogue {

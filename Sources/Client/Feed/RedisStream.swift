@@ -13,6 +13,7 @@
 // unless KEY has a hash tag. A failover can lose the last entries, but then it loses their place
 // too.
 
+internal import Suppression
 internal import Wire
 
 /// A stream of some Redis server.
@@ -100,7 +101,7 @@ public final class RedisStream {
     /// - Throws: also what Redis refuses; then the place stays where it was.
     public func append(_ lines: [[UInt8]], place: String) throws(ClientError) -> String? {
         var words: [String] = []
-        var digest = 0xCBF2_9CE4_8422_2325 as UInt64
+        var digest: FNV1a = FNV1a()
         for line in lines {
             let change: JSONValue
             do throws(JSONError) { change = try JSONValue(parsing: line) } catch {
@@ -109,9 +110,9 @@ public final class RedisStream {
             let members = change.members ?? []
             words.append("\(2 * members.count)")
             for member in members { words += [member.name, member.value.field] }
-            for byte in line { digest = (digest ^ UInt64(byte)) &* 0x100_0000_01B3 }
+            for byte in line { digest.add(byte) }
         }
-        let batch = "\(place) \(String(digest, radix: 16))"
+        let batch = "\(place) \(String(digest.value, radix: 16))"
         let call: [String] = ["EVAL", RedisStream.script, "2", key, placeKey, batch, last]
         guard let left = try server.ask(call + words) else {
             throw .malformedAnswer("Redis has not confirmed the entries")

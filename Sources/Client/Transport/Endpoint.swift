@@ -1,6 +1,8 @@
 // Where a node listens: `127.0.0.1:8100`, `[::1]:8100`, `quell.example.com:8100`, `http://...`, or
 // `https://...` for a listener or proxy with TLS.
 
+internal import Suppression
+
 /// A host and a port.
 struct Endpoint: Equatable, Sendable {
     let host: String
@@ -21,36 +23,19 @@ struct Endpoint: Equatable, Sendable {
         isSecure = scheme == "https"
         let isURL = scheme == "http" || isSecure
         if isURL, rest.last == "/" { rest.removeLast() }
-        let (host, port) = Endpoint.split(rest)
-        let number = port.isEmpty && isURL ? (isSecure ? 443 : 80) : Endpoint.number(port)
-        guard isURL || scheme == nil, let number, !host.isEmpty,
-            host.utf8.allSatisfy(Endpoint.isHostByte)
+        var found: HostAndPort? = HostAndPort(rest)
+        if found == nil, isURL {
+            found = HostAndPort("\(rest)\(rest.last == ":" ? "" : ":")\(isSecure ? 443 : 80)")
+        }
+        guard isURL || scheme == nil, let place = found, !place.host.isEmpty,
+            rest.first == "[" || !place.host.contains(":"),
+            place.host.utf8.allSatisfy(Endpoint.isHostByte)
         else {
             throw .invalidAddress("\(address) is not a node address; write host:port")
         }
-        self.host = String(host)
-        self.port = String(number)
-        authority = host.contains(":") ? "[\(host)]:\(number)" : "\(host):\(number)"
-    }
-
-    /// Host without brackets, port without colon.
-    private static func split(_ text: Substring) -> (host: Substring, port: Substring) {
-        if text.first == "[" {
-            guard let end = text.firstIndex(of: "]") else { return ("", "") }
-            let host = text[text.index(after: text.startIndex)..<end]
-            let after = text[text.index(after: end)...]
-            if after.isEmpty { return (host, "") }
-            return after.first == ":" ? (host, after.dropFirst()) : ("", "")
-        }
-        guard let colon = text.firstIndex(of: ":") else { return (text, "") }
-        return (text[..<colon], text[text.index(after: colon)...])
-    }
-
-    private static func number(_ text: Substring) -> Int? {
-        guard (1...5).contains(text.utf8.count), text.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }),
-            let number = Int(text), (1...65_535).contains(number)
-        else { return nil }
-        return number
+        host = place.host
+        port = String(place.port)
+        authority = place.host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
     /// Letters, digits, `.`, `-`, `_`, and `:` and `%` of IPv6 literals.

@@ -202,12 +202,7 @@ extension MemberRecord {
 
     /// `host:port`, a port that can be dialed, and no byte that a host cannot have.
     static func isAddress(_ bytes: [UInt8]) -> Bool {
-        guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")), colon > 0 else { return false }
-        let digits = bytes[(colon + 1)...]
-        guard (1...5).contains(digits.count), digits.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 })
-        else { return false }
-        let port = digits.reduce(0) { $0 * 10 + Int($1 - 0x30) }
-        return (1...65_535).contains(port) && bytes[..<colon].allSatisfy(isHostByte)
+        HostAndPort(bytes)?.host.isEmpty == false && bytes.allSatisfy(isHostByte)
     }
 
     private static func isHostByte(_ byte: UInt8) -> Bool {

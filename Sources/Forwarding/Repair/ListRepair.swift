@@ -4,6 +4,7 @@ import Client
 import Cluster
 package import CommandSupport
 import Foundation
+import Suppression
 import Wire
 
 /// The repair of one provider's list.
@@ -137,7 +138,7 @@ package final class ListRepair {
         func needsApproval(_ one: Difference) -> Bool {
             one.isLimited && !mustBeHidden(one)
                 && (approved.isEmpty
-                    || !approved.contains(checksum(one.line(quell))))
+                    || !approved.contains(FNV1a(one.line(quell)).value))
         }
         // Each kind of change has its own limit, so that many deletions hold up no opt-out.
         var excess: [Difference.Action: Int] = [:]

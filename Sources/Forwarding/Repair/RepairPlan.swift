@@ -10,6 +10,7 @@
 package import CommandSupport
 import Foundation
 import Glibc
+import Suppression
 import Wire
 
 /// One difference between the two lists.
@@ -106,13 +107,13 @@ package struct RepairFiles {
     func approved() throws(Failure) -> Set<UInt64> {
         guard Files.size(confirmed) > 0 else { return [] }
         let bytes: [UInt8] = try Files.read(confirmed, limitBytes: .max)
-        return Set(bytes.split(separator: 0x0A).lazy.map { checksum($0) })
+        return Set(bytes.split(separator: 0x0A).lazy.map { FNV1a($0).value })
     }
 
     /// Replaces a file without holding all of its lines in memory; returns a plan's ID.
     @discardableResult
     func write(_ lines: some Sequence<[UInt8]>, to path: String) throws(Failure) -> String {
-        let id: String = String(lines.reduce(0 as UInt64) { $0 &+ checksum($1) }, radix: 16)
+        let id: String = String(lines.reduce(0 as UInt64) { $0 &+ FNV1a($1).value }, radix: 16)
         let draft: String = path + ".part"
         var bytes: [UInt8] = path == plan || path == undelivered ? Self.head(id) : []
         remove(draft)
