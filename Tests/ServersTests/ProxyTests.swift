@@ -30,6 +30,10 @@ private func has(_ networks: Networks, _ text: String) -> Bool? {
             let isAdded = networks.add(text)
             #expect(!isAdded, "\(text)")
         }
+        for text in ["10.0.0.010", "1:2:3:4:5:6:7:8:", "10.0.0.1\0", "[::1", "::1%lo"] {
+            #expect(address(text) == nil, "\(text)")
+        }
+        #expect(address("[::1]:80")?.bits == 1 && address("10.0.0.1:80")?.four == 0x0A00_0001)
         #expect(has(.loopback, "127.9.9.9") == true && has(.loopback, "::1") == true)
         #expect(has(.loopback, "128.0.0.1") == false)
     }
