@@ -7,6 +7,7 @@
 
 import Crypto
 import Foundation
+import Lists
 
 /// A suppression file of hashes, and the addresses found for them so far.
 public struct HashedList {
@@ -40,7 +41,7 @@ public struct HashedList {
             throw .system("is not a file; check the path, or pass - for standard input")
         }
         var found: Set<AddressHash> = []
-        try TextRows.read(self.path) { row, line throws(UnpackError) in
+        try HashedList.readRows(self.path) { row, line throws(UnpackError) in
             if found.isEmpty, HashedList.beginsJSONDocument(row) {
                 throw .unreadable("is a JSON document; save the hashes as CSV, or one per line")
             }
@@ -78,7 +79,7 @@ public struct HashedList {
     /// Writes the file again, with the addresses that were offered in place of their hashes.
     public func resolved() throws(UnpackError) -> Resolved {
         var result: Resolved = Resolved(text: try ScratchFile())
-        try TextRows.read(path) { row, line throws(UnpackError) in
+        try HashedList.readRows(path) { row, line throws(UnpackError) in
             var row: [UInt8] = row
             let fields: [HashField] = HashField.all(in: row)
             var isMatched: Bool = false
@@ -105,6 +106,44 @@ public struct HashedList {
         }
         try result.text.flush()
         return result
+    }
+
+    /// Passes each row of a file to `take`, with the number of its first line.
+    private static func readRows(
+        _ path: String,
+        _ take: ([UInt8], Int) throws(UnpackError) -> Void
+    ) throws(UnpackError) {
+        guard let file = FileHandle(forReadingAtPath: path) else { throw .system("cannot be read") }
+        var table: LogTable = LogTable()
+        table.separate(by: UInt8(ascii: ","))
+        var hasColumns: Bool = false
+        var block: [UInt8] = []
+        var at: Int = 0
+        var (isTaken, isLast): (Bool, Bool) = (true, false)
+        while !isLast {
+            do {
+                if isTaken {
+                    block = Array(try file.read(upToCount: Limits.blockBytes) ?? Data())
+                    (at, isLast) = (0, block.isEmpty)
+                }
+                if isLast {
+                    try table.finish()
+                } else {
+                    isTaken = try table.take(block.span, from: &at)
+                }
+            } catch { throw .unreadable("cannot be read: \(error)") }
+            while let (line, bytes) = table.next() {
+                guard let row = bytes else {
+                    throw .unreadable("has a row of more than 64 KiB at line \(line)")
+                }
+                // A quoted cell may span lines, and begins only after the file's separator.
+                if !hasColumns, let separator = row.first(where: ",;\t|".utf8.contains) {
+                    table.separate(by: separator)
+                    hasColumns = true
+                }
+                try take(row, line)
+            }
+        }
     }
 
     private mutating func note(_ hash: AddressHash, _ address: String) {

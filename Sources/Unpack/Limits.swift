@@ -22,8 +22,6 @@ enum Limits {
     static let rowsCount: Int = 1_048_576
     /// Columns of an Excel sheet.
     static let columnsCount: Int = 16_384
-    /// Bytes of one row of a hashed list, as for any other list.
-    static let rowBytes: Int = 65_536
     /// Sheets or files that an error message names.
     static let namedCount: Int = 20
 }

@@ -205,6 +205,18 @@ def test_hashed_rows_keep_their_other_columns(api: Api, tmp_path: Path) -> None:
     assert {mark["reason"] for mark in api.marks(bounced)} == {"hard_bounce", "unsubscribe"}
 
 
+@pytest.mark.parametrize("separator, encoding", [(";", "utf-16"), ("\t", "utf-8-sig")])
+def test_hashed_rows_are_cut_like_any_list(tmp_path: Path, separator: str, encoding: str) -> None:
+    """A quoted cell spans lines, a forgotten quote swallows no row, and errors name the line."""
+    audience = saved(tmp_path, "a@people.example\nb@people.example\n", "all.txt")
+    text = (f'md5,note\r\n{md5("x")},"two\r\nlines"\r\n{md5("a@people.example")},\r\n'
+            f'{md5("y")},"open\r\n{md5("b@people.example")},\r\n').replace(",", separator)
+    for rest, code, words in ("", 0, "2 of 4 hashed rows"), ("x" * 70_000, 65, "KiB at line 7"):
+        hashes = saved(tmp_path, gzip.compress((text + rest).encode(encoding), 0), "hashes")
+        done = quell("import", hashes, "--dry-run", "--match", audience)
+        assert done.returncode == code and words in done.stderr, done
+
+
 def test_hashes_that_cannot_be_matched(tmp_path: Path) -> None:
     """No match, another algorithm, a second kind of address and a missing flag are errors."""
     audience = saved(tmp_path, GOOD, "all.csv")

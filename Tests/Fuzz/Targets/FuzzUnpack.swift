@@ -1,5 +1,7 @@
 // Worksheets and files of hashes: the result must not depend on how the bytes are cut into blocks.
 
+import Lists
+
 @testable import Unpack
 
 /// The readers that turn other files into lists.
@@ -52,11 +54,20 @@ enum FuzzUnpack {
 
     /// Nil for a file that is refused.
     private static func rows(of blocks: [ArraySlice<UInt8>]) -> [[UInt8]]? {
-        var reader: TextRows = TextRows()
+        var table: LogTable = LogTable()
+        table.separate(by: UInt8(ascii: ","))
         var found: [[UInt8]] = []
-        do throws(UnpackError) {
-            for block in blocks { try reader.read(block) { row, _ in found.append(row) } }
-            try reader.finish { row, _ in found.append(row) }
+        do throws(RowFault) {
+            for block in blocks.map({ Array($0) }) {
+                var at: Int = 0
+                var isTaken: Bool = false
+                while !isTaken {
+                    isTaken = try table.take(block.span, from: &at)
+                    while let row = table.next() { found.append(row.bytes ?? []) }
+                }
+            }
+            try table.finish()
+            while let row = table.next() { found.append(row.bytes ?? []) }
         } catch { return nil }
         return found
     }
