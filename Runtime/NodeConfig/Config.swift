@@ -170,7 +170,7 @@ public struct Config: Sendable {
     /// What is copied from the functions' logs.
     public var functionLog: FunctionLogScope
     /// What a reload reads again and compares with.
-    var source = ConfigSource(file: nil, environment: [:], flags: [:], aliasFlags: [:])
+    var source = ConfigSource(file: nil, environment: [:], flags: [:])
 
     /// Whether a configuration file was read that sets no key.
     package var hasEmptyFile: Bool { source.file != nil && source.written.isEmpty }
@@ -187,49 +187,29 @@ public struct Config: Sendable {
     ///   - file: path of a YAML file, or nil.
     ///   - environment: the process environment; only `QUELL_*` of known keys is read.
     ///   - flags: what the command line set.
-    ///   - aliasFlags: what the command line set under a key's alias.
     public init(
         file: String?,
         environment: [String: String],
-        flags: [ConfigKey: String],
-        aliasFlags: [ConfigKey: String] = [:]
+        flags: [ConfigKey: String]
     ) throws(ConfigError) {
+        if let line = Variables.renamed(in: environment).first { throw ConfigError(line) }
         var values: [ConfigKey: ConfigValue] = [:]
         if let file { values = try ConfigFile.read(path: file) }
         let written: [ConfigKey: String] = values.mapValues(\.text)
         for key in ConfigKey.allCases {
-            let variable = try Config.value(
-                (key.variable, environment[key.variable]),
-                or: key.aliasVariable.map { ($0, environment[$0]) }
-            )
-            if let variable, !key.isOfKubernetes(variable.text) { values[key] = variable }
-            let flag = try Config.value(
-                (key.flag, flags[key]),
-                or: key.aliasFlag.map { ($0, aliasFlags[key]) }
-            )
-            if let flag { values[key] = flag }
+            if let text = environment[key.variable], !key.isOfKubernetes(text) {
+                values[key] = ConfigValue(text: text, place: key.variable)
+            }
+            if let text = flags[key] { values[key] = ConfigValue(text: text, place: key.flag) }
         }
         try self.init(ConfigReader(values: values), Release(environment: environment))
         source = ConfigSource(
             file: file,
             environment: environment,
             flags: flags,
-            aliasFlags: aliasFlags,
             written: written,
             texts: values.mapValues(\.text)
         )
-    }
-
-    /// The value that one layer gives a key, under its name or under its alias but not both.
-    private static func value(
-        _ name: (place: String, text: String?),
-        or alias: (place: String, text: String?)?
-    ) throws(ConfigError) -> ConfigValue? {
-        guard let alias, let text = alias.text else {
-            return name.text.map { ConfigValue(text: $0, place: name.place) }
-        }
-        guard name.text == nil else { throw .setTwice(as: name.place, and: alias.place) }
-        return ConfigValue(text: text, place: alias.place)
     }
 
     private init(_ reader: ConfigReader, _ release: Release) throws(ConfigError) {

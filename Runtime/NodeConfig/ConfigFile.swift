@@ -11,14 +11,9 @@ public struct ConfigError: Error, CustomStringConvertible {
 
     /// Names the cause and the fix.
     public init(_ description: String) { self.description = YAMLSyntax.revealing(description) }
-
-    /// A key is set under its name and under its alias in the same place.
-    public static func setTwice(as name: String, and alias: String) -> ConfigError {
-        ConfigError("`\(name)` and `\(alias)` are two names for one setting; keep only `\(name)`")
-    }
 }
 
-/// One value with the place it came from, such as `quell.yaml:12` or `--loops`.
+/// One value with the place it came from, such as `quell.yaml:12` or `--zone`.
 public struct ConfigValue: Equatable, Sendable {
     /// As it was written; list items are joined by commas.
     public let text: String
@@ -54,17 +49,11 @@ enum ConfigFile {
             throw ConfigError("\(path):1: expected `key: value` lines, as in quell.example.yaml")
         }
         var values: [ConfigKey: ConfigValue] = [:]
-        var words: [ConfigKey: String] = [:]
         for (keyNode, valueNode) in mapping {
             let place = "\(path):\(keyNode.mark?.line ?? 1)"
             let word = keyNode.string ?? "?"
-            guard let key = ConfigKey.allCases.first(where: { $0.names.contains(word) }) else {
+            guard let key = ConfigKey(rawValue: word) else {
                 throw ConfigError("\(place): unknown key `\(word)`; \(hint(for: word))")
-            }
-            if let earlier = words.updateValue(word, forKey: key), earlier != word,
-                let alias = key.alias
-            {
-                throw ConfigError("\(place): \(ConfigError.setTwice(as: key.rawValue, and: alias))")
             }
             guard values[key] == nil else {
                 throw ConfigError("\(place): `\(word)` is set twice; keep one")
@@ -95,8 +84,9 @@ enum ConfigFile {
 
     /// The nearest known key, or where to find them all.
     private static func hint(for word: String) -> String {
+        if let key = ConfigKey.renamed[word] { return "rename it to `\(key.rawValue)`" }
         let near = ConfigKey.allCases
-            .flatMap { key in key.names.map { (key: key, distance: editDistance($0, word)) } }
+            .map { (key: $0, distance: editDistance($0.rawValue, word)) }
             .min { $0.distance < $1.distance }
         if let near, near.distance <= 3 { return "did you mean `\(near.key.rawValue)`?" }
         return "quell.example.yaml lists every key"

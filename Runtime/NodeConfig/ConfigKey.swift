@@ -179,27 +179,21 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     /// The environment variable.
     public var variable: String { ConfigKey.variable(named: rawValue) }
 
-    /// The name that the key had before release 0.3.0, which still works; nil if it is unchanged.
-    public var alias: String? {
-        switch self {
-        case .mailListen: "mail_listen"
-        case .holds: "holds"
-        case .loops: "loops"
-        case .afterDark: "after_dark"
-        case .darkAfter: "dark_after"
-        case .policy: "policy"
-        default: nil
-        }
+    /// Names that are refused, each with the key that an error recommends instead.
+    static let renamed: [String: ConfigKey] = [
+        "mail_listen": .mailListen, "holds": .holds, "loops": .loops, "after_dark": .afterDark,
+        "dark_after": .darkAfter, "policy": .policy,
+    ]
+
+    /// The flags of those names, each with the current flag.
+    public static var renamedFlags: [(old: String, new: String)] {
+        renamed.map { (flag(named: $0.key), $0.value.flag) }
     }
 
-    /// The flag of the alias.
-    public var aliasFlag: String? { alias.map(ConfigKey.flag(named:)) }
-
-    /// The environment variable of the alias.
-    var aliasVariable: String? { alias.map(ConfigKey.variable(named:)) }
-
-    /// The name, and the alias if there is one.
-    package var names: [String] { [rawValue] + (alias.map { [$0] } ?? []) }
+    /// The variables of those names, each with the current variable.
+    static var renamedVariables: [(old: String, new: String)] {
+        renamed.map { (variable(named: $0.key), $0.value.variable) }.sorted { $0.0 < $1.0 }
+    }
 
     private static func flag(named name: String) -> String {
         "--" + name.map { $0 == "_" ? "-" : String($0) }.joined()

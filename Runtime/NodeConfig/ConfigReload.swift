@@ -5,7 +5,6 @@ struct ConfigSource: Sendable {
     var file: String?
     var environment: [String: String]
     var flags: [ConfigKey: String]
-    var aliasFlags: [ConfigKey: String]
     /// What the file says, whether or not a variable or flag overrides it.
     var written: [ConfigKey: String] = [:]
     /// The texts in effect.
@@ -39,8 +38,7 @@ extension Config {
         let new = try Config(
             file: source.file,
             environment: source.environment,
-            flags: source.flags,
-            aliasFlags: source.aliasFlags
+            flags: source.flags
         )
         var next: Config = self
         next.logLevel = new.logLevel

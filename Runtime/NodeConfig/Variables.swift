@@ -17,15 +17,23 @@ public enum Variables {
         "QUELL_NODES", "QUELL_KEY", "QUELL_CACHE", "QUELL_ON_REFUSAL",
     ]
 
-    /// Variables that nothing reads, each with the one that was probably meant.
+    /// An error for each variable under a key's former name.
+    ///
+    /// A node must not ignore one: without `QUELL_POLICY=strict`, it would be less safe.
+    public static func renamed(in environment: [String: String]) -> [String] {
+        ConfigKey.renamedVariables.filter { environment[$0.old] != nil }
+            .map { "a node does not start while \($0.old) is set; rename it to \($0.new)" }
+    }
+
+    /// Other variables that nothing reads, each with the one that was probably meant.
     public static func misspelled(
         in environment: [String: String],
         within edits: Int = 3
     ) -> [(name: String, meant: String?)] {
-        let aliases: [String] = ConfigKey.allCases.compactMap(\.aliasVariable)
-        let known: [String] = ConfigKey.allCases.map(\.variable) + aliases + others
+        let refused: [String] = ConfigKey.renamedVariables.map(\.old)
+        let known: [String] = ConfigKey.allCases.map(\.variable) + others
         return environment.keys.sorted().compactMap { name in
-            guard name.hasPrefix("QUELL_"), !known.contains(name),
+            guard name.hasPrefix("QUELL_"), !known.contains(name), !refused.contains(name),
                 !isOfKubernetes(name, environment[name] ?? "")
             else { return nil }
             let near = known.map { (name: $0, distance: editDistance($0, name)) }

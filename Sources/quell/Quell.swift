@@ -98,6 +98,12 @@ import NodeConfig
             } else if message.contains("Unknown option '--yes'") {
                 // The parser would suggest an option of similar length, such as --all.
                 message = "quell: this command has no option --yes; leave it out"
+            } else if ["serve", "dev"].contains(tree.arguments.first ?? ""),
+                let (old, new) = ConfigKey.renamedFlags.first(where: {
+                    message.contains("Unknown option '\($0.old)'")
+                })
+            {
+                message = "quell: unknown option \(old); rename it to \(new)"
             } else if let typo = tree.mistypedOption(notNamedIn: message) {
                 note("quell: \(typo)")
             }

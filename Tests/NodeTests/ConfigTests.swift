@@ -46,15 +46,15 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
 
     @Test("durations, words and choices are read, with their bounds")
     func values() throws {
-        let read = try config("staleness_bound: 5m\npolicy: strict\nloops: 3\n")
+        let read = try config("staleness_bound: 5m\nwrite_policy: strict\nworker_threads: 3\n")
         #expect(read.stalenessBoundNanos == 300_000_000_000)
         #expect(read.policy == .strict)
         #expect(read.loops == 3)
         #expect(complaint("staleness_bound: 4s\n").contains("outside 5s to 600s"))
         #expect(complaint("staleness_bound: soon\n").contains("write 500ms, 60s"))
-        #expect(complaint("policy: maybe\n").contains("available, strict"))
+        #expect(complaint("write_policy: maybe\n").contains("available, strict"))
         #expect(complaint("name: a b\n").contains("is not a valid name"))
-        #expect(complaint("loops: 0\n").contains("1 to 256"))
+        #expect(complaint("worker_threads: 0\n").contains("1 to 256"))
         for url in [
             "ftp://x", "https://x/?a", "https://x/#a",
             "https://x/\(String(repeating: "a", count: 300))",
@@ -94,12 +94,14 @@ private func complaint(_ yaml: String, _ flags: [ConfigKey: String] = [:]) -> St
 
     @Test("a cache needs somebody to ask, creates nothing and has a bound")
     func caches() throws {
-        #expect(complaint("holds: cache\n").contains("--join"))
-        let joined = "holds: cache\njoin: ['10.0.0.2:8103']\n"
+        #expect(complaint("storage_mode: cache\n").contains("--join"))
+        let joined = "storage_mode: cache\njoin: ['10.0.0.2:8103']\n"
         #expect(complaint(joined + "bootstrap: true\n").contains("cannot create a cluster"))
         #expect(complaint(joined + "cache_memory: 1MiB\n").contains("16MiB to 64GiB"))
         #expect(complaint(joined + "cache_memory: 64MB\n").contains("16MiB to 64GiB"))
-        let read = try config(joined + "cache_memory: 1GiB\nloops: 4\nstaleness_bound: 5s\n")
+        let read = try config(
+            joined + "cache_memory: 1GiB\nworker_threads: 4\nstaleness_bound: 5s\n"
+        )
         #expect(read.isCache && read.cacheBounds.stalenessNanos == 5_000_000_000)
         #expect(read.cacheBounds.entriesCount == 1 << 19)
     }

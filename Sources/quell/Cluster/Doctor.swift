@@ -209,12 +209,14 @@ enum MachineCheck {
     }
 
     static func variables() -> [Finding] {
-        Variables.misspelled(in: ProcessInfo.processInfo.environment).map { name, meant in
+        let environment: [String: String] = ProcessInfo.processInfo.environment
+        let unread: [Finding] = Variables.misspelled(in: environment).map { name, meant in
             .warning(
                 "\(name) is read by nothing"
                     + (meant.map { "; did you mean \($0)?" } ?? ": remove it")
             )
         }
+        return Variables.renamed(in: environment).map { Finding.bad($0) } + unread
     }
 }
 

@@ -289,22 +289,13 @@ struct Serve: ParsableCommand {
     )
     var functionLog: String?
 
-    // The names before release 0.3.0; see `ConfigKey.alias`.
-    @Option(name: .long, help: .hidden) var mailListen: String?
-    @Option(name: .long, help: .hidden) var holds: String?
-    @Option(name: .long, help: .hidden) var loops: String?
-    @Option(name: .long, help: .hidden) var afterDark: String?
-    @Option(name: .long, help: .hidden) var darkAfter: String?
-    @Option(name: .long, help: .hidden) var policy: String?
-
     func run() throws {
         let config: Config
         do {
             config = try Config(
                 file: self.config,
                 environment: ProcessInfo.processInfo.environment,
-                flags: flags,
-                aliasFlags: aliasFlags
+                flags: flags
             )
         } catch { throw Failure(.configuration, error.description) }
         do {
@@ -319,14 +310,6 @@ struct Serve: ParsableCommand {
             Crash.exitSoon(code: failure.code.rawValue)
             throw failure
         }
-    }
-
-    private var aliasFlags: [ConfigKey: String] {
-        let given: [ConfigKey: String?] = [
-            .mailListen: mailListen, .holds: holds, .loops: loops, .afterDark: afterDark,
-            .darkAfter: darkAfter, .policy: policy,
-        ]
-        return given.compactMapValues { $0 }
     }
 
     private var flags: [ConfigKey: String] {

@@ -247,7 +247,8 @@ def test_yaml_booleans_and_a_name_that_is_no_voter(tmp_path, keys, word):
 
 
 @pytest.mark.parametrize("text, word", [
-    ("base_prot: 8100\n", "base_prot"), ("loops: many\n", "loops"), ("policy: maybe\n", "policy"),
+    ("base_prot: 8100\n", "base_prot"), ("worker_threads: many\n", "worker_threads"),
+    ("write_policy: maybe\n", "write_policy"),
     ("base_port: 99999999\n", "base_port"), ("base_port: [1\n", "quell.yaml")])
 def test_wrong_configuration(tmp_path, keys, text, word):
     """a wrong configuration key: a one-line error that names the cause and the fix, exit 78."""
@@ -269,7 +270,31 @@ def test_missing_configuration(tmp_path, keys):
          "n1", "--cluster-key", nowhere], nowhere)
     run_refused(
         [BINARY, "serve", "--name", "n1", "--data", tmp_path / "data", "--cluster-key", keys],
-        "QUELL_LOOPS", env={"QUELL_LOOPS": "none"})
+        "QUELL_WORKER_THREADS", env={"QUELL_WORKER_THREADS": "none"})
+
+
+@pytest.mark.parametrize("old, new, value", [
+    ("dark_after", "max_offline", "2h"), ("after_dark", "max_offline_action", "hold"),
+    ("mail_listen", "postfix_listen", "127.0.0.1"), ("holds", "storage_mode", "all"),
+    ("loops", "worker_threads", "1"), ("policy", "write_policy", "strict")])
+def test_a_former_name_is_refused_with_the_current_one(tmp_path, keys, old, new, value):
+    """In the file, as a variable and as a flag; no data directory is created."""
+    config = tmp_path / "quell.yaml"
+    valid = (f"data: {tmp_path}/data\ncluster_key: {keys}\nbootstrap: true\nvoters: [n1]\n"
+             f"base_port: {free_block()}\n")
+    variable, current = (f"QUELL_{name.upper()}" for name in (old, new))
+    for verb in ("config", "check"), ("serve",):
+        command = [BINARY, *verb, "--config", config]
+        config.write_text(f"{valid}{old}: {value}\n")
+        run_refused(command, f"{config}:6", f"`{old}`", f"`{new}`")
+        config.write_text(f"{valid}{new}: {value}\n")
+        run_refused(command, variable, current, env={variable: value})
+    assert quell("config", "check", config, env={current: value}).returncode == 0
+    assert f"rename it to {current}" in quell("doctor", env={variable: value}, cwd=tmp_path).stdout
+    flag, current = ("--" + name.replace("_", "-") for name in (old, new))
+    for words in (flag, value), (f"{flag}={value}",):
+        run_refused([*command, *words], flag, current, status=64)
+    assert not (tmp_path / "data").exists()
 
 
 def test_unknown_flag():

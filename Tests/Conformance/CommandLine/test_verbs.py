@@ -257,5 +257,14 @@ def test_init_and_dev_write_the_new_names(fresh, tmp_path):
                  "--join", cluster.node.entry["peer"])
     assert done.returncode == 0, done
     assert "storage_mode: cache" in (cluster.dir / "c9.yaml").read_text().splitlines()
-    done = quell("dev", "--dir", tmp_path / "both", "--loops", "1", "--worker-threads", "1")
-    assert done.returncode == 78 and "`--worker-threads` and `--loops`" in done.stderr, done
+    done = quell("dev", "--dir", tmp_path / "old", "--loops", "1")
+    assert done.returncode == 64 and "rename it to --worker-threads" in done.stderr, done
+
+
+def test_dev_restarts_a_folder_whose_commands_have_former_flags(fresh):
+    """Release 0.9.0 wrote such a flag into cluster.json as the user had typed it."""
+    cluster = fresh("--write-policy", "strict")
+    cluster.stop()
+    cluster.file.write_text(cluster.file.read_text().replace("--write-policy", "--policy"))
+    cluster.start()
+    assert cluster.node.is_ready() and "--policy" not in cluster.node.command

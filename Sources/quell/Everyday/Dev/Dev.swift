@@ -6,7 +6,6 @@ import CommandSupport
 import Foundation
 import Glibc
 import Node
-import NodeConfig
 
 struct Dev: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -117,11 +116,6 @@ struct DevStart: ParsableCommand {
     @Option(name: .long, help: "Directory with the .wasm modules of the shipped functions.")
     var functionsDir: String?
 
-    // The names before release 0.3.0; see `ConfigKey.alias`.
-    @Option(name: .long, help: .hidden) var policy: String?
-    @Option(name: .long, help: .hidden) var loops: String?
-    @Option(name: .long, help: .hidden) var holds: String?
-
     func run() throws {
         guard (1...9).contains(nodes) else {
             throw Failure(.usage, "--nodes \(nodes): choose 1 to 9")
@@ -129,13 +123,11 @@ struct DevStart: ParsableCommand {
         guard (0...9).contains(caches) else {
             throw Failure(.usage, "--caches \(caches): choose 0 to 9")
         }
-        for (key, value, old) in renamed where value != nil && old != nil {
-            let error = ConfigError.setTwice(as: key.flag, and: key.aliasFlag ?? "")
-            throw Failure(.configuration, error.description)
-        }
-        guard (storageMode ?? holds) != "cache" else {
-            let flag = holds == nil ? "--storage-mode" : "--holds"
-            throw Failure(.usage, "\(flag) cache: use --caches N; some nodes must store all data")
+        guard storageMode != "cache" else {
+            throw Failure(
+                .usage,
+                "--storage-mode cache: use --caches N; some nodes must store all data"
+            )
         }
         var cluster = DevCluster(
             directory: dir,
@@ -150,22 +142,11 @@ struct DevStart: ParsableCommand {
         if !detach { try cluster.watch() }
     }
 
-    /// Options that have an alias, with the value given under each name.
-    private var renamed: [(key: ConfigKey, value: String?, old: String?)] {
-        [
-            (.policy, writePolicy, policy), (.loops, workerThreads, loops),
-            (.holds, storageMode, holds),
-        ]
-    }
-
-    /// An alias is passed on as typed, so that a node's error names the flag that the user wrote.
     private var forwarded: [(flag: String, value: String?)] {
         [
             ("--staleness-bound", stalenessBound), ("--write-policy", writePolicy),
-            ("--policy", policy), ("--public-url", publicURL),
-            ("--worker-threads", workerThreads), ("--loops", loops),
+            ("--public-url", publicURL), ("--worker-threads", workerThreads),
             ("--repair-interval", repairInterval), ("--storage-mode", storageMode),
-            ("--holds", holds),
             ("--mail-domain", mailDomain), ("--authserv-id", authservID),
             ("--milter-listen", milterListen), ("--milter-rules", milterRules),
             ("--mass-bounces", massBounces), ("--busy-wait-us", busyWaitUs),
