@@ -28,9 +28,6 @@ public struct FixtureReport: Sendable {
     /// Where in the module the call ended, the innermost function first; empty where it came to its
     /// end.
     public let places: [Int]
-    /// Whether a failure prevents a deploy. A WebAssembly function's deploy depends only on its
-    /// smoke requests, as in earlier releases.
-    public var isRequired = true
     /// The suppressions and arguments that a node would not store.
     package var warnings: [String] = []
     /// An unexpected 5xx status; unlike `warnings`, it does not fail `--strict`.
@@ -239,10 +236,7 @@ public struct FunctionProject {
         if isText, file.manifest.kind == .check,
             let fault = FixtureText.unknownParameter(inCheck: request)
         {
-            let line: String = "\(folder)/\(proof.request): \(fault)"
-            // Release 0.2.0 deployed WebAssembly functions with such fixtures.
-            guard entry == nil else { throw .configuration(line) }
-            note(line)
+            throw .configuration("\(folder)/\(proof.request): \(fault)")
         }
         do throws(ConfigError) {
             return SmokeRequest(
@@ -343,9 +337,7 @@ public struct FunctionProject {
                         + "can suppress; remove it, or add `use_previous: true` beside it"
                 )
             }
-            if entry == nil {
-                for at in artifact.smoke.count..<reports.count { reports[at].isRequired = false }
-            } else if withTests {
+            if entry != nil, withTests {
                 for path in testFiles() { reports += testReports(path, workshop) }
             }
             for report in reports where withTests {

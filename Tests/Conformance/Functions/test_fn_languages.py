@@ -82,7 +82,7 @@ __attribute__((export_name("quell_handle"))) int handle(int kind, int length) {
 
 
 def test_verdict_zero_and_unlisted_fixtures(one, tmp_path):
-    """Byte 0 passes as `deny`. A fixture outside `smoke` fails `fn test`, and warns in a deploy."""
+    """Byte 0 passes as `deny`. A fixture outside `smoke` fails `fn test` and a deploy."""
     (tmp_path / "fixtures").mkdir()
     for name, text in {
             "zero.c": ZERO, "fixtures/a.http": "GET /v1/check?stream=marketing\n",
@@ -100,5 +100,9 @@ def test_verdict_zero_and_unlisted_fixtures(one, tmp_path):
     (tmp_path / "fixtures" / "b.txt").write_text("allow\n")
     assert "b.http\tFAILED: deny, expected allow" in fn(None, "test", str(tmp_path), code=1)
     done = quell("fn", "deploy", tmp_path, "--cluster", one.file)
-    assert done.returncode == 0 and "b.http: deny, expected allow" in done.stderr, done
+    assert done.returncode == 78 and "b.http: deny, expected allow" in done.stderr, done
+    (tmp_path / "fixtures" / "b.txt").write_text("deny\n")
+    fn(one, "deploy", str(tmp_path))
     fn(one, "rm", "check")
+    (tmp_path / "fixtures" / "a.http").write_text("GET /v1/check?stream=marketing&adress=b\n")
+    assert "`adress=b` is not known" in fn(None, "test", str(tmp_path), code=78)
