@@ -62,9 +62,12 @@ download_esbuild() {
 # Every build tries again until the pinned esbuild is there.
 provide_esbuild() {
     [[ $("$out/esbuild" --version 2>/dev/null) != "${esbuild_version%-*}" ]] || return 0
+    rm -f "$out/esbuild"
     if download_esbuild >"$work/log" 2>&1; then return 0; fi
     tail -n 5 "$work/log" >&2
-    echo "javascript: cannot fetch the pinned esbuild $esbuild_version; using the one in PATH" >&2
+    local cause="cannot fetch the pinned esbuild $esbuild_version"
+    [[ -z ${QUELL_REQUIRE_JAVASCRIPT-} ]] || fail "$cause"
+    echo "javascript: $cause; \`quell fn\` cannot build TypeScript without it" >&2
 }
 
 bin=$(dirname "$(readlink -f "$(command -v swiftc)")")

@@ -26,6 +26,7 @@ program=.build/release/quell
 [[ -x $program ]] || fail "$program is not there; run \`make build\` first"
 [[ -d .build/wasmtime/wasmtime ]] || fail "the engine is not there; run \`make setup\` first"
 [[ -f .build/javascript/engine.wasm ]] || fail "no JavaScript engine; run \`make package\`"
+[[ -f .build/javascript/esbuild ]] || fail "no pinned esbuild; run \`make package\`"
 if ldd "$program" | grep -q swift; then
     fail "$program needs Swift's libraries; run \`make build\`, which links them in"
 fi
@@ -91,7 +92,7 @@ Architecture: $machine
 Maintainer: The Quell authors <quell@localhost>
 Installed-Size: $(du -sk --exclude=DEBIAN "$root" | cut -f1)
 Depends: adduser, libcurl4 | libcurl4t64, $depends
-Recommends: esbuild, libgmime-3.0-0
+Recommends: libgmime-3.0-0
 Suggests: librdkafka1
 Section: mail
 Priority: optional
@@ -112,11 +113,6 @@ cp -R "$root/usr/bin" "$root/usr/lib" "$root/usr/share" "$folder/"
 mv "$folder/share/doc/quell" "$folder/doc"
 rmdir "$folder/share/doc"
 mv "$folder/share/zsh/vendor-completions" "$folder/share/zsh/site-functions"
-# Earlier tarballs contained this esbuild, and some projects still need it (Esbuild.swift).
-javascript=$folder/lib/quell/javascript
-install -D /usr/bin/esbuild "$javascript/system/esbuild"
-cp /usr/share/doc/esbuild/copyright "$javascript/system/LICENSE.esbuild"
-[[ -f $javascript/esbuild ]] || ln -s system/esbuild "$javascript/esbuild"
 bundle . "$everywhere" "$folder/lib/quell" "$folder/doc"
 # Debian's shared Expat needs glibc 2.36, so the same code is linked again without that need.
 clang -O2 -fPIC -shared -s -o "$folder/lib/quell/libexpat.so.1" Scripts/expat_random.c \

@@ -50,18 +50,12 @@ package enum Bundler {
             return source + strictMarker(for: source) + lines.trailer
         }
         let esbuild: Esbuild = try Esbuild(for: entry, in: folder)
-        let linked: [UInt8] = try esbuild.bundle(bundling, to: plain, warns: warns)
+        let linked: [UInt8] = try esbuild.bundle(bundling, to: plain)
         do {
             try Data(withImportsCompleted(linked).utf8).write(
                 to: URL(filePath: "\(folder)/\(plain)")
             )
         } catch { throw Failure(.configuration, "\(folder)/\(plain): cannot be written") }
-        if warns, let warning = esbuild.decoratorWarning(for: linked) {
-            note("\(folder)/\(warning)")
-        }
-        if warns, let warning = esbuild.classFieldWarning(for: plain) {
-            note("\(folder)/\(warning)")
-        }
         if warns { MissingAPIs.warn(of: plain, in: folder) }
         let banner: [String] = Esbuild.adds("__using", to: linked) ? [disposalSymbols] : []
         let bundle: [UInt8] = try esbuild.run([plain] + minifying + banner, to: small)

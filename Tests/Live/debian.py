@@ -16,7 +16,7 @@ from namespaces import Namespaces, run
 INCLUDED = ("systemd,systemd-sysv,dbus,adduser,curl,libuv1,liblmdb0,libidn2-0,sudo,iproute2,procps,"
             "openssh-server,openssh-client,openssl,ca-certificates,haproxy,keepalived")
 # What the package recommends: the machines reach no mirror.
-INCLUDED += ",libgmime-3.0-0,esbuild"
+INCLUDED += ",libgmime-3.0-0"
 
 
 class Debian:

@@ -1,5 +1,5 @@
 # Deploys the current block list every day. Copy this file to .github/workflows in the repository
-# whose top folder is this function. The runner needs `quell`, esbuild and access to the admin port.
+# whose top folder is this function. The runner needs `quell` and access to the admin port.
 name: Update the block list
 "on":
   schedule:

@@ -1,7 +1,6 @@
 """Handlers that use other people's libraries and tools: hidden errors, and the causes shown."""
 
 import json
-import os
 import shutil
 from datetime import datetime, timedelta, timezone
 
@@ -225,25 +224,55 @@ def test_a_new_project_can_use_typescript_5(tmp_path):
     assert "syntax\tpassed" in run("test", tmp_path / "greet")
 
 
-@pytest.mark.parametrize("place", [None, "tsconfig.json", "../tsconfig.json"])
-def test_an_earlier_project_keeps_its_meaning(tmp_path, esbuild, place):
-    """Legacy decorators, class fields whatever the target is, and its own settings."""
-    folder = write(project(tmp_path, "old", f"""
-        import word from "{"@word" if place else "./word"}";
-        import {{ type Shape }} from "only-types";
-        const seen = [word];
-        class Base {{ constructor() {{ this.field = 1; }} }}
-        const counted = (...all) => void seen.push(all.length);
-        class A extends Base {{ field: number; @counted get(@counted value) {{}} }}
-        export default {{ fetch: () => Response.json([...seen, new A().field]) }};"""), {
-        "src/word.ts": 'export default "a";',
-        "fixtures/smoke.txt": '200 application/json\n\n["a",3,3,null]'})
-    if place:
-        word = "./old/src/word.ts" if ".." in place else "./src/word.ts"
-        write(folder, {place: "// A comment.\n" + json.dumps({"compilerOptions": {
-            "target": "es2020", "verbatimModuleSyntax": True, "paths": {"@word": [word]}}})})
-    done = quell("fn", "test", folder, env=esbuild)
-    assert done.returncode == 0 and "set `experimentalDecorators`" in done.stderr, done
+DECORATED = """let kind = "";
+    function seen(_: any, second: any) { kind = typeof second == "string" ? "legacy" : "standard"; }
+    class A { @seen get() {} }
+    export default { fetch: () => new Response(kind) };"""
+
+
+@needs_shipped_esbuild
+@pytest.mark.parametrize("place", ["tsconfig.json", "../tsconfig.json", "base.json"])
+def test_a_decorator_needs_a_choice(tmp_path, place):
+    """In the nearest tsconfig.json, or in a file that it extends."""
+    folder = project(tmp_path, "chooses", DECORATED)
+    assert "src/index.ts: has a decorator" in run("build", folder, code=78)
+    if place == "base.json":
+        write(folder, {"tsconfig.json": {"extends": "./base.json"}})
+    write(folder, {place: {"compilerOptions": {"target": "es2022"}}})
+    assert "set `experimentalDecorators`" in run("build", folder, code=78)
+    for setting, kind in (True, "legacy"), (False, "standard"):
+        write(folder, {place: {"compilerOptions": {"experimentalDecorators": setting}},
+                       "fixtures/smoke.txt": f"200 text/plain; charset=utf-8\n\n{kind}"})
+        done = quell("fn", "test", folder)
+        assert (done.returncode, done.stderr) == (0, ""), done
+
+
+@needs_shipped_esbuild
+def test_shared_code_with_a_decorator_needs_its_own_choice(tmp_path):
+    write(tmp_path / "shared", {"index.ts": DECORATED})
+    folder = write(project(tmp_path, "uses", 'export { default } from "../../shared";'), {
+        "tsconfig.json": {"compilerOptions": {"experimentalDecorators": True}}})
+    assert "shared/index.ts: has a decorator" in run("build", folder, code=78)
+
+
+@needs_shipped_esbuild
+def test_the_esbuild_in_path_has_no_effect(tmp_path):
+    """Class fields follow `target`. A chosen esbuild that ignores the decorators' kind fails."""
+    folder = write(project(tmp_path, "fields", """
+        class Base { constructor() { this.field = 1; } }
+        class A extends Base { field: number; }
+        export default { fetch: () => Response.json([new A().field]) };"""), {
+        "tsconfig.json": {"compilerOptions": {"target": "es2020", "experimentalDecorators": True}},
+        "fixtures/smoke.txt": "200 application/json\n\n[1]"})
+    other = write(tmp_path / "bin", {"esbuild": f"""#!/bin/sh
+        [ "$1" = --version ] && echo 0.17.0 || exec {ENGINE.with_name("esbuild")} "$@" """})
+    (other / "esbuild").chmod(0o755)
+    for path in str(other), "":
+        done = quell("fn", "test", folder, env={"PATH": path})
+        assert (done.returncode, done.stderr) == (0, ""), done
+    write(folder, {"src/index.ts": DECORATED})
+    assert "unset QUELL_ESBUILD" in run(
+        "build", folder, env={"QUELL_ESBUILD": str(other / "esbuild")}, code=78)
 
 
 @needs_shipped_esbuild
@@ -256,42 +285,6 @@ def test_shared_code_keeps_its_own_tsconfig(tmp_path, esbuild):
     write(folder, {"fixtures/smoke.txt": "200 text/plain; charset=utf-8\n\nok"})
     done = quell("fn", "test", folder, env=esbuild)
     assert "smoke.txt\tpassed" in done.stdout, done
-    done = quell("fn", "test", folder, env={"PATH": ""})
-    assert "smoke.txt\tpassed" in done.stdout and "useDefineForClassFields" in done.stderr, done
-
-
-@pytest.mark.parametrize("decorator, own", [
-    ("", {}), ("@noted", {}), ("", {"experimentalDecorators": False})])
-def test_shared_code_keeps_its_class_fields(tmp_path, esbuild, decorator, own):
-    """Under esbuild 0.17, `target` has no effect on them, and each tsconfig.json applies."""
-    for name, options in ("a", {"target": "es2020"}), ("b", {"useDefineForClassFields": False}):
-        write(tmp_path / name, {"tsconfig.json": {"compilerOptions": options}, "index.ts": f"""
-            class Base {{ constructor() {{ this.field = 1; }} }}
-            function noted() {{}}
-            class A extends Base {{ field: number; {decorator} get() {{}} }}
-            export default new A().field;"""})
-    folder = project(tmp_path, "fields", """import a from "../../a"; import b from "../../b";
-        export default { fetch: () => Response.json([a, b]) };""")
-    write(folder, {"fixtures/smoke.txt": "200 application/json\n\n[null,1]",
-                   "tsconfig.json": {"compilerOptions": own}})
-    done = quell("fn", "test", folder, env=esbuild)
-    assert "smoke.txt\tpassed" in done.stdout, done
-
-
-@needs_shipped_esbuild
-@pytest.mark.parametrize("place, options, warns", [
-    ("shared", {"target": "es2020"}, True), ("rule/src", {"target": "es2020"}, True),
-    ("rule/src", {"target": "es2022"}, False),
-    ("rule/src", {"target": "es2020", "useDefineForClassFields": False}, False)])
-def test_class_fields_that_depend_on_the_path_get_a_warning(tmp_path, place, options, warns):
-    folder = project(tmp_path, "rule", f'import "../../{place}/policy";' + OK)
-    write(tmp_path / place, {
-        "tsconfig.json": {"compilerOptions": options},
-        "policy.ts": "class Policy extends Error { message: string; } globalThis.a = Policy;"})
-    for path in os.environ["PATH"], str(ENGINE.parent), "":
-        done = quell("fn", "test", folder, "--strict", env={"PATH": path})
-        assert done.returncode == 0, done
-        assert ("policy.ts: its class fields" in done.stderr) == warns, (path, done)
 
 
 @needs_shipped_esbuild
@@ -302,15 +295,4 @@ def test_shared_code_may_ask_for_legacy_decorators(tmp_path):
     folder = write(project(tmp_path, "mixed", 'import "../../shared";' + OK), {
         "tsconfig.json": {"compilerOptions": {"experimentalDecorators": False}}})
     done = quell("fn", "test", folder)
-    assert (done.returncode, done.stderr) == (0, ""), done
-
-
-@needs_shipped_esbuild
-def test_a_system_with_a_current_esbuild_keeps_standard_decorators(tmp_path):
-    folder = project(tmp_path, "standard", """
-        const fixed = (method: any, context: any) => () => 1;
-        class A { @fixed get() { return 2; } }
-        if (new A().get() !== 1) throw new Error("a legacy decorator");
-        """ + OK)
-    done = quell("fn", "test", folder, env={"PATH": str(ENGINE.parent)})
     assert (done.returncode, done.stderr) == (0, ""), done

@@ -49,7 +49,7 @@ def test_what_each_language_needs(tmp_path):
     for language in ("js", "ts", "swift"):
         run("new", language, "--language", language, cwd=tmp_path, env=NO_TOOLS)
     assert "passed" in run("test", "js", cwd=tmp_path, env=NO_TOOLS)
-    assert "apt install esbuild" in run("test", "ts", cwd=tmp_path, env=NO_TOOLS, code=78)
+    assert "unset QUELL_ESBUILD" in run("test", "ts", cwd=tmp_path, env=NO_TOOLS, code=78)
     assert "--language ts" in run("test", "swift", cwd=tmp_path, env=NO_TOOLS, code=78)
     (tmp_path / "js" / "src" / "word.js").write_text('export default "Hello";\n')
     edit(tmp_path / "js", "src/index.js", "/** @type", 'import word from "./word.js";\n/** @type')

@@ -94,11 +94,8 @@ def test_typescript_needs_only_the_tarball(packages, tmp_path):
             env={"HOME": str(tmp_path), "PATH": ""}, text=True, timeout=DEADLINE, check=False)
         assert done.returncode == 0, done
     assert "index.test.ts: allows transactional mail\tpassed" in done.stdout
-    earlier = packages[1] / "lib/quell/javascript/system/esbuild"
-    assert subprocess.check_output([earlier, "--version"]) == subprocess.check_output(
-        ["/usr/bin/esbuild", "--version"])
-    assert "esbuild" in subprocess.check_output(
-        ["dpkg-deb", "-f", packages[0], "Recommends"], text=True)
+    pinned = (ROOT / ".build/javascript/esbuild").read_bytes()
+    assert [path.read_bytes() == pinned for path in packages[1].rglob("esbuild")] == [True]
 
 
 @pytest.mark.integration

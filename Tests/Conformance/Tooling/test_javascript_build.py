@@ -54,3 +54,4 @@ def test_a_missed_download_of_esbuild_is_tried_again(build, tmp_path):
     for _ in range(2):
         code, said = build(has_engine=True)
         assert code == 0 and "cannot fetch the pinned esbuild" in said
+    assert build(has_engine=True, QUELL_REQUIRE_JAVASCRIPT="yes")[0] == 1
