@@ -3,9 +3,7 @@ groups:
   - name: quell-probe
     rules:
       - alert: QuellProbeFails
-        # The script of releases before 0.7.0 writes only `quell_probe_good_state`.
         expr: quell_probe_working_state == 0
-          or (quell_probe_good_state == 0 unless quell_probe_working_state)
           or time() - quell_probe_time_seconds > 300
         for: 2m
         labels: {severity: page}

@@ -44,7 +44,6 @@ callers:                   # besides `Authorization: Bearer KEY`
     secret: MANDRILL_WEBHOOK_KEY
 failure:
   policy: closed           # the provider retries a request that fails
-# Not fixtures/platform.http: it names a tenant, so nodes before 0.6.0 would fail the version.
 smoke:
   - request: fixtures/events.http
     expect: fixtures/events.txt
@@ -70,6 +69,8 @@ smoke:
     expect: fixtures/postal.txt
   - request: fixtures/mandrill.http
     expect: fixtures/mandrill.txt
+  - request: fixtures/platform.http
+    expect: fixtures/platform.txt
   - request: fixtures/unknown.http
     expect: fixtures/unknown.txt
 build:

@@ -131,8 +131,6 @@ package struct MessagePlan {
             edits.added.append((RecheckLabel.header, RecheckLabel(check).text))
             let sender: [UInt8] = edits.sender.map { Array($0.utf8) } ?? message.sender
             edits.sender = queue.applied(to: sender) ?? edits.sender
-        } else if options.rechecks || options.failsOpen && queue == .marketing, let check {
-            RecheckLabel(check).add(to: &edits, sender: message.sender)
         }
         placeholder?.replace(with: link.url, in: message, &edits)
         return edits

@@ -19,8 +19,8 @@ package struct MilterOptions: Equatable, Sendable {
     /// The mail server would have sent this message if the milter had not responded.
     private(set) var failsOpen: Bool = false
     private(set) var keepsSender: Bool = false
-    /// The mail server reads and removes a `RecheckLabel`.
-    private(set) var rechecks: Bool = false
+    /// The mail server expects a check at delivery, which needs `hasQueues`.
+    private var rechecks: Bool = false
     /// The mail server reads a `DeliveryQueue` in the sender, and a `RecheckLabel` in the header.
     private(set) var hasQueues: Bool = false
     /// Observe mode counts unclassified mail by sender, and errors by cause.
@@ -28,14 +28,22 @@ package struct MilterOptions: Equatable, Sendable {
     /// A rule's denial gets an SMTP reply with its reason; a discard cannot carry one.
     package private(set) var bouncesRuleDenials: Bool = false
     /// Set if a value is misspelled.
-    private(set) var fault: MilterError?
+    private var misspelling: MilterError?
+
+    /// Why the milter cannot work with these options.
+    var fault: MilterError? {
+        guard rechecks, !hasQueues else { return misspelling }
+        return MilterError(
+            "the Postfix settings are outdated; update main.cf and master.cf from Deploy/postfix"
+        )
+    }
 
     /// Reads a macro; other names are ignored.
     mutating func read(_ name: String, _ value: String) {
         switch name {
         case "{quell_mode}":
             guard let known = Mode(rawValue: value) else {
-                fault = MilterError("quell_mode must be observe, suppress or enforce")
+                misspelling = MilterError("quell_mode must be observe, suppress or enforce")
                 return
             }
             mode = known
@@ -53,7 +61,7 @@ package struct MilterOptions: Equatable, Sendable {
 
     private mutating func flag(_ name: String, _ value: String) -> Bool {
         if value != "yes", value != "no" {
-            fault = MilterError("\(name.dropFirst().dropLast()) must be yes or no")
+            misspelling = MilterError("\(name.dropFirst().dropLast()) must be yes or no")
         }
         return value == "yes"
     }

@@ -3,8 +3,7 @@
 //     label      quell-recheck.HEX.      HEX: [TENANT@]STREAM[/TOPIC], a space, the recipient
 //
 // The milter puts the label into a header. Postfix looks it up in the socketmap table `@recheck`,
-// and removes it as it delivers (Deploy/postfix/main.cf). The Postfix files of release 0.4.0 also
-// need the label before the envelope sender.
+// and removes it as it delivers (Deploy/postfix/main.cf).
 
 /// The check of one queued message.
 package struct RecheckLabel: Equatable, Sendable {
@@ -24,7 +23,7 @@ package struct RecheckLabel: Equatable, Sendable {
         recipient = check.recipient
     }
 
-    /// Reads the label that begins a text, such as an envelope sender.
+    /// Reads the label that begins a text.
     package init?(startOf text: [UInt8]) {
         guard text.starts(with: Self.start.utf8) else { return nil }
         let rest: ArraySlice<UInt8> = text.dropFirst(Self.start.utf8.count)
@@ -47,14 +46,5 @@ package struct RecheckLabel: Equatable, Sendable {
             hex += [Self.digits[Int(byte >> 4)], Self.digits[Int(byte & 15)]]
         }
         return Self.start + String(decoding: hex, as: UTF8.self) + "."
-    }
-
-    /// Labels a message; without a plain sender, a denied message stays queued until it expires.
-    func add(to edits: inout MessageEdits, sender own: [UInt8]) {
-        edits.added.append((Self.header, text))
-        guard let sender = edits.sender ?? String(validating: own, as: UTF8.self),
-            !sender.isEmpty, !sender.contains("\"")
-        else { return }
-        edits.sender = text + sender
     }
 }

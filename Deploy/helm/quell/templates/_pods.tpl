@@ -48,8 +48,8 @@ securityContext:
 {{- end }}
 
 {{/* A script that waits while the node must not stop, for at most the given seconds. The
-image has no HTTP client. Any other answer ends the wait: that of an earlier release, a closed port,
-or 30 seconds of silence. If time runs out, the script fails, so that Kubernetes records the event
+image has no HTTP client. Any other answer ends the wait, and so does a closed port or 30 seconds of
+silence. If time runs out, the script fails, so that Kubernetes records the event
 FailedPreStopHook. */}}
 {{- define "quell.waitToStop" -}}
 refusal() {
@@ -151,7 +151,7 @@ containers:
       failureThreshold: 6
       terminationGracePeriodSeconds: {{ $grace }}
     {{- /* quell-optouts also lists terminating pods. After SIGUSR1 the node fails its health checks
-    but keeps serving. As process 1, an earlier release ignores the signal. */}}
+    but keeps serving. */}}
     lifecycle:
       preStop:
         {{- $drain := printf "kill -USR1 1; sleep %d" (int $values.preStopSeconds) }}
