@@ -1,33 +1,16 @@
 // Header values as a reader sees them: encoded words (RFC 2047) decoded, and addresses bare.
 
+internal import Charsets
+
 /// A decoded header value, with each run of white space between its words as one space.
 struct HeaderText {
     /// How well the encoded words were understood, best first.
     enum Charset: Comparable {
         case utf8
-        /// ISO 8859-1 or Windows-1252, converted to UTF-8.
-        case western
-        /// Only its ASCII characters are known.
-        case extendsASCII
+        /// Converted to UTF-8.
+        case converted
         case unknown
-
-        fileprivate init(_ name: String) {
-            let extensions: [String] = [
-                "iso-8859-", "iso-2022-", "windows-", "cp125", "koi8-", "euc-", "gb", "big5",
-                "shift_jis", "ks_c_",
-            ]
-            switch name {
-            case "utf-8", "utf8", "us-ascii": self = .utf8
-            case "iso-8859-1", "latin1", "windows-1252", "cp1252": self = .western
-            default: self = extensions.contains { name.hasPrefix($0) } ? .extendsASCII : .unknown
-            }
-        }
     }
-
-    /// The characters 0x80 to 0x9F of Windows-1252.
-    private static let windows: [Unicode.Scalar] = Array(
-        "€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ".unicodeScalars
-    )
 
     private(set) var bytes: [UInt8] = []
     /// The worst of its words.
@@ -68,14 +51,11 @@ struct HeaderText {
         }
         rest = pieces[4].dropFirst()
         // A language may follow the name (RFC 2231, 5).
-        let name: ArraySlice<UInt8> = pieces[1].prefix { $0 != UInt8(ascii: "*") }
-        let own: Charset = Charset(name.lowered)
-        charset = max(charset, own)
-        guard own == .western else { return word }
-        return word.flatMap { (byte: UInt8) -> [UInt8] in
-            let isWindows: Bool = byte & 0xE0 == 0x80
-            return Array((isWindows ? Self.windows[Int(byte & 31)] : Unicode.Scalar(byte)).utf8)
-        }
+        let name: String = pieces[1].prefix { $0 != UInt8(ascii: "*") }.lowered
+        if ["utf-8", "utf8", "us-ascii"].contains(name) { return word }
+        let decoder: CharsetDecoder? = CharsetDecoder(name)
+        charset = max(charset, decoder == nil ? .unknown : .converted)
+        return decoder?.decoded(word) ?? word
     }
 
     /// The text as rules compare it; equal characters may differ in Unicode normalization.

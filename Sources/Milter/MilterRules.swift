@@ -34,8 +34,7 @@ package struct MilterRules: Equatable, Sendable {
                     if value.indices.contains(where: { value[$0...].starts(with: text) }) {
                         return true
                     }
-                    let isASCII: Bool = text.allSatisfy(\.isASCII)
-                    guard decoded.charset <= (isASCII ? .extendsASCII : .western) else {
+                    guard decoded.charset != .unknown else {
                         throw MilterError("a rule cannot read the charset of \(name); use UTF-8")
                     }
                 }

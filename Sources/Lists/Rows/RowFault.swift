@@ -10,6 +10,8 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
     case empty
     /// It is no list.
     case foreign(ForeignFile)
+    /// iconv does not know the encoding with this name.
+    case unknownEncoding(String)
     /// No column holds addresses; with the names of some of them.
     case noAddressColumn([String])
     /// The column that was asked for is not there; with the names of some that are.
@@ -59,6 +61,8 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .empty: "the list is empty"
         case .foreign(let file): file.advice
+        case .unknownEncoding(let name):
+            "the encoding \(name) is not in `iconv --list`; save the file as CSV UTF-8"
         case .noAddressColumn(let names):
             "no column holds e-mail addresses\(Self.listed(names)); name it with "
                 + "--column NAME (`column` over HTTP)"

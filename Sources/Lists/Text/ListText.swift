@@ -4,10 +4,13 @@
 //
 // Most lists are UTF-8 as they are; once that is known, their bytes are read where they lie.
 
+internal import Charsets
+
 /// Turns bytes into text, in pieces of any size.
 struct ListText: Sendable {
     private var gunzip: Gunzip?
-    private var wide: WideText?
+    /// Nil for UTF-8.
+    private var decoder: CharsetDecoder?
     /// The first bytes, until they have told what they are.
     private var first: [UInt8] = []
     private var isPackingKnown = false
@@ -16,7 +19,7 @@ struct ListText: Sendable {
     private(set) var encoding = ListEncoding.utf8
 
     /// The bytes themselves are the text from here on.
-    var isPassing: Bool { isOpen && gunzip == nil && wide == nil }
+    var isPassing: Bool { isOpen && gunzip == nil && decoder == nil }
     /// More text may come without more bytes.
     var hasMore: Bool { gunzip?.hasMore ?? false }
     var isCompressed: Bool { gunzip != nil }
@@ -53,7 +56,7 @@ struct ListText: Sendable {
     mutating func finish(into text: inout [UInt8]) throws(RowFault) {
         if !isPackingKnown { try openPacking(into: &text) }
         if !isOpen { try open(into: &text) }
-        wide?.end(into: &text)
+        decoder?.end(into: &text)
         try gunzip?.finish()
     }
 
@@ -81,7 +84,7 @@ struct ListText: Sendable {
         into text: inout [UInt8]
     ) throws(RowFault) {
         if isOpen {
-            if wide == nil { text.append(bytes) } else { wide?.read(bytes, into: &text) }
+            if decoder == nil { text.append(bytes) } else { decoder?.read(bytes, into: &text) }
             return
         }
         first.append(bytes)
@@ -96,10 +99,9 @@ struct ListText: Sendable {
         let opening = try ListOpening(sample)
         encoding = opening.encoding
         isOpen = true
-        switch encoding {
-        case .utf16LittleEndian: wide = WideText(isBigEndian: false)
-        case .utf16BigEndian: wide = WideText(isBigEndian: true)
-        case .utf8, .windows1252: break
+        if encoding != .utf8 {
+            decoder = CharsetDecoder(encoding.rawValue)
+            if decoder == nil { throw .unknownEncoding(encoding.rawValue) }
         }
         try decode(first.span.extracting(opening.markBytes..<first.count), into: &text)
     }

@@ -204,7 +204,8 @@ def word(text, charset="utf-8"):
     "Subject: GRÜßE  im\n\tMÄRZ", "Subject: " + word("Gru\u0308ße im Ma\u0308rz"),
     f"Subject: {word('Grü')}\n {word('ße')} im {word('März €', 'windows-1252')}",
     'Subject: [Shop]"=?ISO-8859-1*de?Q?Gr=FC=DFe_im_M=E4rz?="',
-    "X-Kind: " + word("Май SALE", "koi8-r")])
+    "X-Kind: " + word("Май SALE", "koi8-r"), "X-Kind: " + word("sale", "utf-16"),
+    "Subject: " + word("Grüße im März", "iso-8859-2")])
 def test_header_rules_match_decoded_text(server, head):
     """In any case, folding, normalization and encoding."""
     assert server.send(head + "\n\nHello\n", address()).mail["List-Id"].startswith("<offers.")
@@ -212,8 +213,7 @@ def test_header_rules_match_decoded_text(server, head):
 
 def test_an_unreadable_header_does_not_fall_through(server):
     """The next rule could name the wrong stream."""
-    for head in ("Subject: " + word("Grüße im März", "iso-8859-2"),
-                 "X-Kind: " + word("sale", "utf-16")):
+    for head in ("Subject: =?x-unknown?Q?Gr=FC=DFe_im_M=E4rz?=", "X-Kind: =??Q?other?="):
         assert "cannot read the charset" in server.send(head + "\n\n", address()).decision
         named = server.send(head + "\nX-Quell-Stream: marketing/news\n\nHello\n", address())
         assert named.mail["List-Id"].startswith("<news.")
