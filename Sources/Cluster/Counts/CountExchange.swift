@@ -77,7 +77,7 @@ public struct CountExchange: Sendable {
         case .summary(let after, let digest):
             CountExchange.digest(of: page(after)) == digest ? nil : .want(after: after)
         case .want(let after): .rows(page(after))
-        case .rows, .functions: nil
+        case .rows: nil
         }
     }
 

@@ -55,7 +55,7 @@ public struct SiteRights: Sendable {
         case .rollout(.piece), .rollout(.poll), .rollout(.vote): .ignore
         case .counts(.rows(let rows)): .pass(.counts(.rows(rows.filter(permits))))
         // A false testimony would stop all mail.
-        case .testimony, .counts(.summary), .counts(.want), .counts(.functions), .marks, .verdicts,
+        case .testimony, .counts(.summary), .counts(.want), .marks, .verdicts,
             .news, .registers, .beat, .written:
             .close
         }
