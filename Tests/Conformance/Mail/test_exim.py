@@ -204,14 +204,41 @@ def test_whose_mail_is_checked(exim, sink, api):
     assert not sink.mails and not exim.queued
     others = ["help@shop.example.com", "renews@example.com", "news@example.com.au", "b@example.org"]
     for sender in (*others, "<>"):
-        exim.send(sender, gone, address(), headers=OWN_LINK)
-    assert [(mail.sender, len(mail.recipients), link_of(mail)) for mail in sink.mails] == [
-        (sender, 2, "https://app.example/u") for sender in (*others, "")]
+        exim.send(sender, gone, address(), headers=OWN_LINK * (sender not in others[1:]))
+    assert [(mail.sender, len(mail.recipients)) for mail in sink.mails] == [
+        (sender, 2) for sender in (*others, "")]
+    assert [link_of(sink.mails[at]) for at in (0, 4)] == ["https://app.example/u"] * 2
     exim.send("offers@example.com", gone)
     exim.send(ORDERS, gone)
     offer, receipt = sink.mails[5:]
     assert link_of(offer) and "List-Unsubscribe" not in parsed(receipt.content)
     assert receipt.sender.endswith("@" + MAIL_DOMAIN)
+
+
+@pytest.mark.parametrize("headers", [OWN_LINK, "list-id: <a.example.com>\n", "Precedence: Bulk\n"])
+def test_list_mail_without_a_line_waits_for_one(exim, sink, api, headers):
+    ann, gone = address(), address()
+    api.suppress(gone)
+    exim.send("bounce-7@example.com", ann, gone, "ada@example.com", headers=headers)
+    exim.flush()
+    assert not sink.mails and not (exim.dir / "spool" / "ada").exists()
+    assert "Quell: no line in quell/senders for bounce-7@example.com" in exim.log
+    (exim.etc / "quell" / "senders").write_text("bounce-*@example.com marketing/news\n")
+    exim.flush()
+    assert sink.recipients == [ann] and not exim.queued
+
+
+@pytest.mark.parametrize("origin, waits", [
+    ("-oMa 127.0.0.1", True), ("-oMa 192.0.2.1 -oMaa plain", True), ("-oMa 192.0.2.1", False)])
+def test_only_submitted_list_mail_waits(exim, sink, origin, waits):
+    """The options record from where the message came, and how its client authenticated."""
+    ann = address()
+    (exim.dir / "aliases").write_text(f"ann: {ann}\n")
+    exim.run("-odq", *origin.split(), "-f", "list@example.org", "ann@example.com",
+             stdin=f"{OWN_LINK}\nHello\n")
+    exim.run("-q")
+    assert sink.recipients == [ann] * (not waits), exim.log
+    assert ("Quell: no line" in exim.log) == waits
 
 
 @pytest.mark.parametrize("line, cause", [

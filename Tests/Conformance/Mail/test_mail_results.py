@@ -262,8 +262,12 @@ const plugin = {}
 require('vm').runInNewContext(process.argv[1], {
   exports: plugin, require, process, Buffer, Math, setTimeout, clearTimeout,
   DENY: 902, DENYSOFT: 903})
-const [recipient, mail_from] = process.argv.slice(2).map(one => ({address: () => one}))
-plugin.hook_rcpt(code => console.log(code ?? 0), {transaction: {mail_from}}, [recipient])
+const [to, from, headers, relaying] = JSON.parse(process.argv[2])
+const [recipient, mail_from] = [to, from].map(one => ({address: () => one}))
+const connection = {relaying, transaction: {mail_from, header: {get: name => headers[name] ?? ''}}}
+const print = code => console.log(code ?? 0)
+plugin.hook_rcpt(
+  code => code ? print(code) : plugin.hook_data_post(print, connection), connection, [recipient])
 """
 
 
@@ -275,11 +279,17 @@ def test_the_haraka_recipe(node: Node) -> None:
     api, gone = Api(node), "a+" + address()
     api.suppress(gone)
 
-    def ask(person: str, key: str, sender: str = "News@example.com") -> int:
+    def ask(person: str, key: str, sender: str = "News@example.com",
+            headers: dict[str, str] | None = None, relaying: bool = True) -> int:
         return json.loads(subprocess.check_output(
-            ["node", "-e", HARAKA, recipe, person, sender],
+            ["node", "-e", HARAKA, recipe, json.dumps([person, sender, headers or {}, relaying])],
             env={**os.environ, "QUELL_API_KEY": key}, timeout=DEADLINE))
 
     assert [ask(address(), api.key), ask(gone, api.key), ask(address(), "wrong")] == [0, 902, 903]
     assert ask(gone, api.key, "news-bounces+7@lists.example.com") == 902
     assert [ask(gone, api.key, "orders@example.com"), ask(gone, "wrong", address())] == [0, 0]
+    for bulk in ({"list-unsubscribe": "<x>"}, {"list-id": "<x>"}, {"precedence": "Bulk"}):
+        assert ask(gone, api.key, address(), bulk) == 903
+    assert ask(gone, api.key, address(), bulk, relaying=False) == 0
+    for sender in ("orders@example.com", "help@example.com", ""):
+        assert ask(gone, api.key, sender, bulk) == 0
