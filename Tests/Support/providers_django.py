@@ -25,7 +25,8 @@ PATHS = {"BREVO": "", "MAILGUN": "", "MAILJET": "/v3.1", "POSTMARK": "", "RESEND
          "SENDGRID": "/v3", "SPARKPOST": "", "MAILERSEND": ""}
 settings.configure(
     EMAIL_BACKEND="quell_client.django.EmailBackend", USE_I18N=False,
-    QUELL={"CLIENT": Client(deadline=300), "TOPIC": "news", "FAIL_OPEN_AFTER": 300},
+    QUELL={"CLIENT": Client(deadline=300), "STREAM": "marketing", "TOPIC": "news",
+           "FAIL_OPEN_AFTER": 300},
     SENDGRID_API_KEY="test", SENDGRID_HOST_URL=API, POSTMARK={"TOKEN": "test"},
     AWS_SES_REGION_ENDPOINT_URL=API, AWS_SES_AUTO_THROTTLE=None,
     ANYMAIL={"AMAZON_SES_CLIENT_PARAMS": {"endpoint_url": API},

@@ -31,7 +31,7 @@ def main() -> None:
     for line in sys.stdin:
         code, variables = json.loads(line)
         names = {"__name__": "shop.views", "mail": mail, "settings": settings, **variables}
-        settings.QUELL = {}
+        settings.QUELL = {"STREAM": "marketing"}
         LOGGED.clear()
         try:
             exec(textwrap.dedent(code), names)

@@ -86,6 +86,9 @@ def assigned(example):
     return names
 
 
+GUIDES = assigned(SETTING)["QUELL"]
+
+
 @pytest.fixture(scope="module", params=[pytest.param(5, marks=pytest.mark.slow), 6],
                 ids=["django5", "django6"])
 def running(request, own, site):
@@ -198,7 +201,8 @@ def test_the_documented_loop_survives_refusals(shop, moods):
     shop.sink.moods.update(zip(people, moods))
     shop.run("from unittest import mock\n"
              "messages = [mail.EmailMessage('Hi', 'x', to=[one]) for one in people]\n"
-             "with mock.patch('time.sleep'):\n    exec(loop)", people=people, loop=RETRY_LOOP)
+             "settings.QUELL = quell\nwith mock.patch('time.sleep'):\n    exec(loop)",
+             people=people, loop=RETRY_LOOP, quell=GUIDES)
     assert shop.sink.recipients == [people[2]] + [people[0]] * (b"452 full" in moods)
 
 
@@ -210,7 +214,7 @@ def test_the_documented_loop_retries_only_a_providers_rate_limit(shop, status, e
         class APIError(Exception):
             status_code = status
         backend = "django.core.mail.backends.dummy.EmailBackend"
-        settings.QUELL = {"DELIVERY_BACKEND": backend}
+        settings.QUELL |= {"DELIVERY_BACKEND": backend}
         messages = [mail.EmailMessage("Hi", "x", to=[one]) for one in people]
         with mock.patch(backend + ".send_messages", side_effect=[1, APIError(), 1]) as send:
             with mock.patch("time.sleep"), suppress(APIError):
@@ -247,7 +251,7 @@ def test_a_password_reset_is_transactional(own, shop):
 
 def test_ways_to_choose_the_stream(own, shop):
     Api(own.node).suppress("ann@example.com", topic="news")
-    shop.run(MARKED)
+    shop.run(f"settings.QUELL = quell\n{MARKED}", quell=GUIDES)
     sale, receipt = shop.sink.mails
     assert link(sale) in parsed(sale).get_content() and b"List-" not in receipt.content
     assert json.loads(shop.proxy.asked[0].body)["tag"] == "spring-sale"
@@ -256,9 +260,9 @@ def test_ways_to_choose_the_stream(own, shop):
             return mail.send_mail("Hi", "x", None, ["ann@example.com"],
                                   connection=mail.get_connection(**options))
         result = [send(), send(topic="offers")]
-        settings.QUELL = {"TOPIC": "news"}
+        settings.QUELL |= {"TOPIC": "news"}
         result += [send(), send(stream="transactional")]
-        settings.QUELL = {"TRANSACTIONAL_MODULES": ["shop.views"]}
+        settings.QUELL |= {"TRANSACTIONAL_MODULES": ["shop.views"]}
         result += [send()]
         """) == [0, 1, 0, 1, 1]
 
@@ -275,7 +279,7 @@ def test_mistakes_are_errors(shop):
         message = mail.EmailMultiAlternatives("Hi", "x", to=["a@example.org"])
         message.attach_alternative("QUELL_UNSUBSCRIBE_URL", "text/html")
         Client().prepare("a@example.org", stream="marketing").apply(message)""")
-    assert "TOPIK" in shop.fails("settings.QUELL = {'TOPIK': 'news'}\n" + send, headers={})
+    assert "TOPIK" in shop.fails("settings.QUELL |= {'TOPIK': 'news'}\n" + send, headers={})
     assert not shop.sink.mails
 
 
@@ -295,7 +299,7 @@ def test_unknown_sends_nothing_of_the_batch(shop):
     ann, bob = address(), address()
     answering(shop, {bob: {"decision": "unknown"}})
     send = """
-        settings.QUELL = {"WAIT": 0}
+        settings.QUELL |= {"WAIT": 0}
         result = mail.send_mass_mail([("Hi", "x", None, [one]) for one in people], **options)"""
     assert "NotSent: Quell cannot decide" in shop.fails(send, people=[ann, bob], options={})
     assert shop.run(send, people=[ann, bob], options={"fail_silently": True}) == 0
@@ -455,8 +459,8 @@ def test_apply_without_the_backend(shop):
 def test_another_delivery_backend(own, shop):
     ann = address()
     assert shop.run("""
-        settings.QUELL = {"DELIVERY_BACKEND": "django.core.mail.backends.locmem.EmailBackend",
-                          "RETURN_PATH": False}
+        settings.QUELL |= {"DELIVERY_BACKEND": "django.core.mail.backends.locmem.EmailBackend",
+                           "RETURN_PATH": False}
         mail.send_mail("Hi", "x", "shop@example.com", people)
         result = [(one.from_email, one.to) for one in mail.outbox]
         """, people=[ann, stopped(own)]) == [["shop@example.com", [ann]]]
@@ -547,11 +551,11 @@ def test_the_mailers_setting(own, site):
 
 def test_the_order_of_header_connection_callback_rule_and_module(shop):
     shop.run("""
-        settings.QUELL = {
+        settings.QUELL |= {
             "RULES": ["header Subject=große auswahl marketing/offers", "sender @ops.example skip",
                       "from news@example.com marketing/news", "default marketing/offers"],
             "CLASSIFY": lambda message: "marketing" if message.body == "call" else None,
-            "TRANSACTIONAL_MODULES": ["shop"]}
+            "TRANSACTIONAL_MODULES": ["shop.*"]}
         def send(subject="Hi", body="x", sender="News <NEWS@example.com>", **more):
             mail.EmailMessage(subject, body, sender, [ann], **more).send()
         send(body="call", headers={"X-Quell-Stream": "transactional"})
@@ -572,14 +576,61 @@ def test_the_order_of_header_connection_callback_rule_and_module(shop):
 
 
 @pytest.mark.parametrize("entry, streams", [
-    ("shop", "ttm"), ("shop.*", "ttm"), ("=shop", "tmm"), ("=shop.news", "mtm")])
+    ("shop.news", "mtm"), ("shop.*", "ttm"), ("=shop", "tmm"), ("=shop.news", "mtm")])
 def test_spellings_of_transactional_modules(shop, entry, streams):
     shop.run("""
-        settings.QUELL = {"TRANSACTIONAL_MODULES": [entry]}
+        settings.QUELL |= {"TRANSACTIONAL_MODULES": [entry]}
         for __name__ in ("shop", "shop.news", "shopping"):
             mail.send_mail("Hi", "x", None, [ann])
         """, entry=entry, ann=address())
     assert "".join(json.loads(one.body)["stream"][0] for one in shop.proxy.asked) == streams
+
+
+def test_an_ambiguous_entry_raises_where_it_decides(shop):
+    send = """
+        settings.QUELL |= {"TRANSACTIONAL_MODULES": ["shop", "shop.receipts"], "MODE": mode}
+        result = mail.EmailMessage("Hi", "x", to=[ann], headers=headers).send()"""
+    given = {"ann": address(), "headers": {}, "mode": "enforce", "__name__": "shop.news"}
+    assert "write '=shop' for the module alone, or 'shop.*'" in shop.fails(send, **given)
+    assert not shop.sink.mails
+    for change in ({"__name__": "shop"}, {"__name__": "shop.receipts"}, {"mode": "observe"},
+                   {"headers": {"X-Quell-Stream": "marketing"}}):
+        assert shop.run(send, **given | change) == 1
+
+
+@pytest.mark.parametrize("quell", [{}, GUIDES, {"RULES": ["default refuse"], "STREAM": "skip"}],
+                         ids=["no STREAM", "the guide", "a rule"])
+def test_unclassified_mail_raises_and_resets_still_arrive(own, shop, quell):
+    gone = stopped(own)
+    for send in ("mail.send_mail('Order', 'x', None, [gone], fail_silently=True)",
+                 "mail.EmailMessage(to=[gone], headers={'X-Quell-Topic': 'news'}).send()"):
+        error = shop.fails(f"settings.QUELL = quell\n{send}", quell=quell, gone=gone)
+        assert "names no stream" in error and "QUELL['STREAM']" in error
+    assert not shop.proxy.asked
+    assert shop.run("""
+        from django.contrib.auth.forms import PasswordResetForm
+        settings.QUELL = quell
+        PasswordResetForm().send_mail("subject", "body", {}, None, gone)
+        result = [mail.EmailMessage(to=[gone], headers={"X-Quell-Stream": one}).send()
+                  for one in ("transactional", "marketing")]
+        """, quell=quell, gone=gone) == [1, 0]
+    assert shop.sink.recipients == [gone] * 2
+
+
+@pytest.mark.parametrize("stream", [None, "refuse", "skip"])
+def test_a_connections_topic_needs_a_stream(shop, stream):
+    assert "stream" in shop.fails("""
+        settings.QUELL = {"STREAM": stream}
+        mail.send_mail("Hi", "x", None, [ann], connection=mail.get_connection(topic="news"))
+        """, stream=stream, ann=address())
+    assert not shop.sink.mails and not shop.proxy.asked
+
+
+def test_unclassified_mail_can_be_skipped(own, shop):
+    assert shop.run("""
+        settings.QUELL = {"STREAM": "skip"}
+        result = mail.send_mail("Hi", "x", None, [gone])""", gone=stopped(own)) == 1
+    assert not shop.proxy.asked
 
 
 def test_a_check_lists_the_submodules_of_an_ambiguous_entry(shop, tmp_path):
@@ -590,11 +641,11 @@ def test_a_check_lists_the_submodules_of_an_ambiguous_entry(shop, tmp_path):
         import sys
         from django.core.checks import run_checks
         sys.path.append(folder)
-        settings.QUELL = {"STREAM": "marketing", "TRANSACTIONAL_MODULES": [
+        settings.QUELL |= {"TRANSACTIONAL_MODULES": [
             "store", "=store", "store.*", "store.news", "no.such", "store*"]}
         result = [str(one) for one in run_checks() if one.id.startswith("quell.")]
         """, folder=str(tmp_path))
-    assert "W005" in ambiguous and "covers store.management, store.news, so" in ambiguous
+    assert "E003" in ambiguous and "which has store.management, store.news." in ambiguous
     assert "W006" in malformed and "'store*'" in malformed
 
 
@@ -614,9 +665,11 @@ MAILER, NAMED = "mailer.backend.DbBackend", {"STREAM": "marketing"}
 
 
 @pytest.mark.parametrize("quell, more, found", [
-    (assigned(SETTING)["QUELL"], {}, []),
+    (GUIDES, {}, []),
+    (GUIDES, assigned(MAILERS), []),
+    (GUIDES, {"MAILERS": {"news": {"BACKEND": OWN, "OPTIONS": {"topic": "news"}}}}, ["E002"]),
     ({"RULES": ["default skip"]}, {}, []),
-    ({}, {}, ["W001"]),
+    ({}, {}, ["E002"]),
     (NAMED, {"EMAIL_BACKEND": MAILER, "MAILER_EMAIL_BACKEND": OWN}, ["W002"]),
     ({**NAMED, "QUEUE_BACKEND": MAILER}, {"EMAIL_BACKEND": QUEUE}, ["W003"]),
     ({**NAMED, "DELIVERY_BACKEND": MAILER}, {}, ["W004"]),
@@ -638,7 +691,7 @@ def test_system_checks(shop, quell, more, found):
 def test_suppress_mode_keeps_the_sites_own_headers(own, shop):
     ann = address()
     shop.run("""
-        settings.QUELL = {"MODE": "suppress"}
+        settings.QUELL |= {"MODE": "suppress"}
         mail.EmailMessage("Hi", "QUELL_UNSUBSCRIBE_URL", to=people, headers={
             "List-Unsubscribe": "<https://shop.example.com/leave>", "X-Quell-Topic": "news"}).send()
         """, people=[stopped(own), ann])
@@ -650,8 +703,8 @@ def test_suppress_mode_keeps_the_sites_own_headers(own, shop):
 
 OUTAGE = """
     from quell_client import Client
-    settings.QUELL = {"FAIL_OPEN_STREAMS": ["transactional"], "FAIL_OPEN_AFTER": 60, "WAIT": 0,
-                      "CLIENT": Client(), **quell}
+    settings.QUELL |= {"FAIL_OPEN_STREAMS": ["transactional"], "FAIL_OPEN_AFTER": 60, "WAIT": 0,
+                       "CLIENT": Client(), **quell}
     messages = [mail.EmailMessage("Hi", text, to=to, headers={"X-Quell-Stream": stream})
                 for stream, text, to in rows]
     from unittest import mock
@@ -715,7 +768,7 @@ OBSERVE = """
     from unittest import mock
     from quell_client.django import observing
     observing.observer.__init__()
-    settings.QUELL = {"MODE": "observe", **quell}
+    settings.QUELL |= {"MODE": "observe", **quell}
     with mock.patch.multiple("quell_client.observing", DEADLINE_SECONDS=60, PAUSE_SECONDS=600):
         result = [mail.EmailMessage("Hi", "x", to=people, headers=one).send() for one in headers]
     """
@@ -755,6 +808,14 @@ def test_observe_mode_counts_by_rule_stream_and_reason(own, shop):
         ("error: X-Quell-X is unknown", None, "error"): 3}
 
 
+@pytest.mark.parametrize("stream", [None, "refuse"])
+def test_observe_mode_sends_and_counts_mail_without_a_stream(shop, stream):
+    assert shop.run(OBSERVE, people=[address()], headers=[{}],
+                    quell={"STREAM": stream, "OBSERVE_DETAILS": True}) == [1]
+    asked, = (json.loads(one.body) for one in shop.proxy.asked)
+    assert (asked["rule"], asked["outcome"]) == ("unclassified: module shop.views", "error")
+
+
 def test_observe_mode_names_a_bounded_number_of_sources(shop):
     """Behind a queue that recorded no module, the sender stands in for it."""
     shop.proxy.answer = lambda _: reply({"outcomes": []})
@@ -771,7 +832,7 @@ def test_observe_mode_names_a_bounded_number_of_sources(shop):
 
 def test_the_connections_and_the_callbacks_choice_survive_a_queue(shop):
     shop.run("""
-        settings.QUELL = {"QUEUE_BACKEND": "django.core.mail.backends.locmem.EmailBackend"}
+        settings.QUELL |= {"QUEUE_BACKEND": "django.core.mail.backends.locmem.EmailBackend"}
         mail.outbox = []
         for options in ({"topic": "news", "tag": "may"}, {"classify": lambda _: "transactional"}):
             mail.send_mail("Hi", "x", None, [ann], connection=mail.get_connection(queue, **options))
@@ -790,7 +851,7 @@ def test_a_delivery_backend_can_filter_recipients_and_report_on_the_message(own,
     assert shop.run("""
         from unittest import mock
         path = "django.core.mail.backends.dummy.EmailBackend"
-        settings.QUELL = {"MODE": "suppress", "DELIVERY_BACKEND": path}
+        settings.QUELL |= {"MODE": "suppress", "DELIVERY_BACKEND": path}
         class Throttled(Exception):
             response = {"ResponseMetadata": {"HTTPStatusCode": 400}}
         def send(_, messages):

@@ -24,7 +24,8 @@ from quell_client.django import NotSent, is_throttled
 boto3.session.Session = functools.cache(boto3.Session)
 django.conf.settings.configure(
     EMAIL_BACKEND="quell_client.django.EmailBackend", DEFAULT_FROM_EMAIL="shop@example.com",
-    QUELL={"CLIENT": quell_client.Client(deadline=float(sys.argv[2])), "RETURN_PATH": False},
+    QUELL={"CLIENT": quell_client.Client(deadline=float(sys.argv[2])), "RETURN_PATH": False,
+           "STREAM": "marketing"},
     ANYMAIL={"SPARKPOST_API_KEY": "test", "SPARKPOST_API_URL": sys.argv[1],
              "AMAZON_SES_CLIENT_PARAMS": {"endpoint_url": sys.argv[1]}})
 class Wrapper(BaseEmailBackend):

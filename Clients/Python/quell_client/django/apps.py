@@ -11,8 +11,8 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
 from .backend import EmailBackend, QueueBackend
-from .modules import module_name, submodules
-from .options import has_default_stream, take_options, validate
+from .modules import ambiguity, module_name, submodules
+from .options import REFUSE, SKIP, default_target, take_options, validate
 
 
 class QuellConfig(AppConfig):  # type: ignore[misc]
@@ -63,18 +63,18 @@ def problems(backend: str, arguments: Dict[str, Any]) -> Iterator[Tuple[str, str
     except ImproperlyConfigured as error:
         yield "E001", str(error)
         return
-    if not has_default_stream(options):
-        yield "W001", ("QUELL['STREAM'] is not set, so mail that no rule classifies is marketing "
-                       "mail, and recipients who unsubscribed do not get it.")
+    if options["is_chosen"] and options["topic"] not in (None, "*") and (
+            options["stream"] in (None, SKIP, REFUSE)):
+        yield "E002", f"The mailer {arguments['alias']!r} has a `topic`, so it needs a `stream`."
+    elif default_target(options) is None:
+        yield "E002", ("Set QUELL['STREAM'] for mail that nothing else classifies: 'refuse', "
+                       "'skip' or a stream.")
     for entry in options["transactional_modules"]:
         if any(sign in module_name(entry) for sign in "=* /"):
             yield "W006", (f"{entry!r} in QUELL['TRANSACTIONAL_MODULES'] matches nothing. Write "
                            "'=MODULE' or 'PACKAGE.*'.")
         elif entry == module_name(entry) and (covered := submodules(entry)):
-            yield "W005", (
-                f"{entry!r} in QUELL['TRANSACTIONAL_MODULES'] also covers {', '.join(covered)}, so "
-                f"their mail reaches recipients who unsubscribed. Write '={entry}' for the module "
-                f"alone, or '{entry}.*' for the whole package.")
+            yield "E003", f"{ambiguity(entry)}, which has {', '.join(covered)}."
 
 
 def backends_behind(queue: str) -> List[str]:

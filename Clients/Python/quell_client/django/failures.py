@@ -39,6 +39,10 @@ class InvalidMessage(ValueError, smtplib.SMTPException):
     """The message has a wrong `X-Quell-` header or placeholder, or the callback failed for it."""
 
 
+class Unclassified(InvalidMessage):
+    """Nothing names the stream of the message, or its target is `refuse`."""
+
+
 def is_anymail(value: object, name: str) -> bool:
     """`isinstance` for a class of django-anymail, which need not be installed."""
     return any(base.__name__ == name and base.__module__.startswith("anymail.")

@@ -1,7 +1,7 @@
 """The entries of `TRANSACTIONAL_MODULES`.
 
 `=shop` is that module alone, and `shop.*` is the package with all its submodules. A plain `shop`
-means the same as `shop.*`.
+could mean either, so it is an error for a submodule.
 """
 
 import importlib.util
@@ -21,6 +21,18 @@ def package_of(module: str, entries: Iterable[str]) -> Optional[str]:
         if module == name or (module.startswith(f"{name}.") and not entry.startswith("=")):
             return name
     return None
+
+
+def is_certain(module: str, entries: Iterable[str]) -> bool:
+    """Whether an entry covers this module, however a plain name was meant."""
+    return package_of(module, (
+        f"={entry}" if entry == module_name(entry) else entry for entry in entries)) is not None
+
+
+def ambiguity(entry: str) -> str:
+    """The error message for a plain entry that has submodules."""
+    return (f"{entry!r} in QUELL['TRANSACTIONAL_MODULES'] is ambiguous; write '={entry}' for the "
+            f"module alone, or '{entry}.*' for the whole package")
 
 
 def submodules(name: str) -> List[str]:

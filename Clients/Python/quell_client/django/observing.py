@@ -9,7 +9,7 @@ from django.core.exceptions import ImproperlyConfigured  # type: ignore[import]
 from ..addresses import is_sendable, mailbox
 from ..envelopes import django_address
 from ..observing import BATCH_RECIPIENTS, Label, Unobserved
-from .failures import InvalidMessage, describe, logger
+from .failures import InvalidMessage, Unclassified, describe, logger
 from .modules import package_of
 from .options import Options, client_for, validate
 from .origins import Caller, Origin, origin_of
@@ -73,6 +73,9 @@ class Observer:
             choice = choose(message, options, origin)
             recipients.refuse_unchecked(choice, functools.partial(is_marketing, options))
             question = choice.question
+        except Unclassified:
+            rule = rule or self._name("unclassified", source_of(message, origin), options)
+            return Label(rule, outcome="error")
         except InvalidMessage as error:
             logger.warning("Enforcement would refuse a message of %s: %s.", module, error)
             # What follows is advice, or a value that may be personal.

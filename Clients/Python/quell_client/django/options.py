@@ -38,7 +38,8 @@ DEFAULTS: Options = {
     "wait": 5.0,
 }
 MODES = ("observe", "suppress", "enforce")
-DEFAULT_STREAM = "marketing"
+# These take the place of a stream.
+SKIP, REFUSE = "skip", "refuse"
 
 
 def take_options(arguments: Dict[str, Any]) -> Options:
@@ -49,12 +50,14 @@ def take_options(arguments: Dict[str, Any]) -> Options:
     configured = {name.lower(): value for name, value in getattr(settings, "QUELL", {}).items()}
     given = {name: arguments.pop(name) for name in DEFAULTS if name in arguments}
     options = {**DEFAULTS, **configured}
-    if given.get("stream") not in (None, options["stream"] or DEFAULT_STREAM):
+    if given.get("stream") not in (None, options["stream"]):
         options["topic"] = "*"  # The configured topic belongs to another stream.
     chosen = set(given)
     if arguments.get("alias") == "default":
         own = getattr(settings, "MAILERS", {}).get("default", {}).get("OPTIONS", {})
         chosen = {name for name in given if given[name] != own.get(name)}
+    if given.get("stream") == REFUSE:
+        chosen.discard("stream")
     is_chosen = bool(chosen & {"stream", "topic"}) and not chosen & {"rules", "classify"}
     return {**options, **given, "is_chosen": is_chosen}
 
@@ -84,10 +87,18 @@ def validate(options: Options) -> None:
         raise ImproperlyConfigured(f"The setting QUELL is invalid: {error}.") from None
 
 
-def has_default_stream(options: Options) -> bool:
-    """Whether the settings name the stream of mail that nothing else classifies."""
+def configured_target(options: Options) -> str:
+    """The options `stream` and `topic`, as a rule writes them."""
+    stream, topic = options["stream"] or REFUSE, options["topic"] or "*"
+    return stream if topic == "*" else f"{stream}/{topic}"
+
+
+def default_target(options: Options) -> Optional[str]:
+    """The target of mail that nothing else classifies; None if the settings lack it."""
     rules = parse_rules(tuple(options["rules"]))
-    return bool(options["stream"] or options["is_chosen"] or rules and rules[-1].kind == "default")
+    if rules and rules[-1].kind == "default":
+        return rules[-1].target
+    return configured_target(options) if options["stream"] else None
 
 
 def callback_of(options: Options) -> Any:

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Optional
 
 from .failures import InvalidMessage
 from .modules import package_of
-from .options import DEFAULT_STREAM, Options, callback_of
+from .options import Options, callback_of, configured_target
 from .rules import TARGET
 
 ORIGIN_HEADER = "X-Quell-Origin"
@@ -84,10 +84,5 @@ def origin_of(message: Any, options: Options, caller: Caller) -> Origin:
     except Exception as error:
         raise InvalidMessage(f"the function in CLASSIFY raised {type(error).__name__}") from error
     if target is not None and not (isinstance(target, str) and TARGET.fullmatch(target)):
-        raise InvalidMessage("CLASSIFY must return STREAM, STREAM/TOPIC, `skip` or None")
+        raise InvalidMessage("CLASSIFY must return STREAM, STREAM/TOPIC, `skip`, `refuse` or None")
     return origin._replace(callback=target)
-
-
-def configured_target(options: Options) -> str:
-    """The options `stream` and `topic`, as a rule writes them."""
-    return f"{options['stream'] or DEFAULT_STREAM}/{options['topic'] or '*'}"

@@ -5,10 +5,10 @@ from typing import Any, Dict, NamedTuple, Optional, Tuple
 from ..addresses import checked_refs
 from ..attributes import header_pairs
 from ..client import Question
-from .failures import InvalidMessage
-from .modules import module_name, package_of
-from .options import Options
-from .origins import ACCOUNT_MODULES, ORIGIN_HEADER, Origin, configured_target
+from .failures import InvalidMessage, Unclassified
+from .modules import ambiguity, is_certain, module_name, package_of
+from .options import REFUSE, SKIP, Options, default_target
+from .origins import ACCOUNT_MODULES, ORIGIN_HEADER, Origin
 from .placeholders import needs_link
 from .queues import PROGRESS_HEADER
 from .rules import header, parse_rules
@@ -33,13 +33,20 @@ def choose(message: Any, options: Options, origin: Origin) -> Choice:
         return Choice(None)  # An error report may quote the placeholder.
     chosen = instructions(message)
     rule, target = find_target(message, options, origin)
-    if target == "skip" and "stream" not in chosen:
+    stream, _, topic = target.partition("/")
+    if stream == REFUSE and "stream" not in chosen:
+        if rule and rule.startswith("module "):
+            raise InvalidMessage(ambiguity(rule.removeprefix("module ")))
+        raise Unclassified(
+            "the message names no stream; set X-Quell-Stream, add a rule, or set QUELL['STREAM']")
+    if stream == SKIP and "stream" not in chosen:
         if "topic" in chosen:
             raise InvalidMessage("X-Quell-Topic needs X-Quell-Stream in a message that is skipped")
+        if topic not in ("", "*"):
+            raise InvalidMessage("the option `topic` needs a `stream` other than `skip`")
         if needs_link(message, keeps_headers=True):
             raise InvalidMessage("cannot replace QUELL_UNSUBSCRIBE_URL in a skipped message")
         return Choice(None)
-    stream, _, topic = target.partition("/")
     if "stream" in chosen:
         named, _, its_topic = chosen["stream"].partition("/")
         if its_topic and chosen.get("topic", its_topic) != its_topic:
@@ -80,14 +87,14 @@ def find_target(message: Any, options: Options, origin: Origin) -> Tuple[Optiona
         return by_module if is_listed else ("message", origin.connection)
     if origin.callback:
         return "callback", origin.callback
-    rules = parse_rules(tuple(options["rules"]))
-    for rule in rules:
+    for rule in parse_rules(tuple(options["rules"])):
         if rule.matches(message):
             return rule.condition, rule.target
-    if package:
+    if package in ACCOUNT_MODULES or is_certain(origin.module, options["transactional_modules"]):
         return by_module
-    has_default = rules and rules[-1].kind == "default"
-    return None, rules[-1].target if has_default else configured_target(options)
+    if package:
+        return f"module {package}", REFUSE
+    return None, default_target(options) or REFUSE
 
 
 def instructions(message: Any) -> Dict[str, str]:
