@@ -87,7 +87,7 @@ def test_consent_names_what_stands_for_another_reason(verb, api):
     api.suppress(reader, reason="complaint")
     done = verb("consent", reader, *SCOPE, "--method", "phone")
     assert done.returncode == 1 and "--reason complaint" in done.stdout, done
-    words = done.stdout.split("to remove one, use")[1].replace("'", "").split()
+    words = done.stdout.split("repeat the command with:")[1].replace("'", "").split()
     asked = verb("consent", reader, *words, "--method", "phone")
     ids = asked.stdout.split("--observed ")[1:]
     named = [part for id in ids for part in ("--observed", id.strip())]
