@@ -76,7 +76,7 @@ enum Keys {
             lowestEpoch: opened.epoch,
             zone: config.zone
         )
-        return try founding(config, [slot], keys.current, isFinalized: true)
+        return try founding(config, [slot], keys.current, format: config.release.format)
     }
 
     private static func adminKey(_ config: Config) throws(NodeFailure) -> AdminKey {

@@ -4,6 +4,7 @@ import AdminAPI
 import Backups
 import Cluster
 import Disk
+import Glibc
 import NodeCatalog
 import NodeConfig
 import NodeShared
