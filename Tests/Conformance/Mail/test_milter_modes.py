@@ -134,28 +134,29 @@ def test_only_transactional_mail_fails_open(fresh):
 
 
 def test_marketing_mail_on_the_fail_open_route_is_checked(nodes, server):
-    """With the macros of 0.4.0's Postfix files; the count raises the alert."""
+    """The count raises the alert."""
     left = address()
     Api(nodes.node).suppress(left)
     assert server.send(HELLO, left, fail_open="yes").decision == "discard"
-    sent = server.send(HELLO, address(), fail_open="yes", keep_sender="yes")
+    sent = server.send(HELLO, address(), fail_open="yes", keep_sender="yes", queues="yes")
     assert sent.url.startswith("https://u.example.com/")
-    assert sent.sender == sent.mail["X-Quell-Recheck"] + NEWS
+    assert sent.sender == "news@example.coM" and "X-Quell-Recheck" in sent.mail
     assert server.send(HELLO, left, sender=LOGIN, fail_open="yes").decision == "accept"
     assert nodes.node.metric('quell_milter_messages_total{outcome="misrouted"}') == 2
 
 
 def test_the_sender_selects_the_queue(server):
-    """The files of 0.4.0 send no `queues`, and still get their label."""
+    """Settings that expect a check at delivery but have no queues would lose that check."""
     def queued(sender, **options):
         sent = server.send(HELLO, address(), sender=sender, mode="suppress", **options)
         return sent.sender, "X-Quell-Recheck" in sent.mail
     for own, changed in ((NEWS, "news@example.coM"), (LOGIN, "login@example.CoM"),
                          ("A@WEB2.EXAMPLE", "A@WEB2.EXAMplE"), ("a@web-1", "a@weB-1"), ("", "")):
-        assert queued(own, queues="yes", recheck="yes") == (changed, True)
+        assert queued(own, queues="yes") == (changed, True)
+    assert queued(NEWS, queues="yes", recheck="yes") == ("news@example.coM", True)
     assert queued(LOGIN, queues="yes", fail_open="yes") == (LOGIN, False)
     assert queued(NEWS, queues="yes", fail_open="yes") == ("news@example.coM", True)
-    assert queued(NEWS, recheck="yes")[0].startswith("quell-recheck.")
+    assert re.match("4.*Deploy/postfix", server.send(HELLO, address(), recheck="yes").decision)
 
 
 def test_only_the_denied_delivery_fails_permanently(nodes):
