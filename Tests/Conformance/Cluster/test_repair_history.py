@@ -134,7 +134,6 @@ def test_repair_restores_whole_since_unless_rows_are_lost(with_gap):
         return quell("audit", "--sent", "-", "--stream", "marketing", "--strict", "--cluster",
                      cluster.file, stdin=f"address,sent\n{address()},{sent}\n").returncode
 
-    cluster.finalize()
     assert whole_since()[2] > max(whole_since()[:2])
     assert repair_at(cluster, third)[0] == 0
     eventually(lambda: whole_since()[2] <= max(whole_since()[:2]), "a peer's time")

@@ -63,7 +63,6 @@ def test_an_interrupted_sweep_goes_on(tmp_path, erasures_since, left):
                 position += max(writing.cursor(index).iternext(values=False))
                 writing.put(b"erasures_sweep", sealed(b"erasures_sweep", position))
     with running(tmp_path, told) as one:
-        one.finalize()
         eventually(lambda: table(one.node, b"meta").get(b"erasures_swept", b"")[:8] == erasures,
                    "the sweep's end")
         assert sum(key in value for value in table(one.node, b"index").values()) == left

@@ -5,7 +5,7 @@ import json
 from api import Api, one_click
 from cluster import address, eventually, quell
 from fn import admin
-from ledgers import seal, stated
+from ledgers import seal
 from personal_data import PLAIN, known, rows
 
 
@@ -68,11 +68,3 @@ def test_one_recipient_of_a_deleted_tenant(fresh):
     one.settle()
     one.node.stop()
     assert rows(one.node.data, digest) == [] and len(rows(one.node.data, others)) == 3
-
-
-def test_not_before_the_upgrade_is_finalized(fresh):
-    """An older node would keep the data, so the request is refused and the tenant stays."""
-    one = fresh(release=3)
-    done = quell("tenant", "rm", "demo", "--erase", "--cluster", one.file)
-    assert done.returncode != 0 and "upgrade finalize" in done.stderr, done
-    assert stated(one.node, address())["marks"] == []

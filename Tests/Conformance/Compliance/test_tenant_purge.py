@@ -112,12 +112,3 @@ def test_backups_and_restores(fresh: Callable[..., Cluster], tmp_path: Path) -> 
     assert quell("tenant", "rm", "demo", env=variables).returncode == 0
     assert admin(one, node, "POST", ROUTE, {"tenant": "demo", "now": True}).status == 200
     finish_restore(variables)
-
-
-def test_not_before_the_upgrade_is_finalized(fresh: Callable[..., Cluster]) -> None:
-    """A node of 0.5.0 would keep the records, and copy them back."""
-    one = fresh(release=6)
-    output(one, "tenant", "rm", "demo")
-    done = purge(one, "demo")
-    assert done.returncode != 0 and "upgrade finalize" in done.stderr, done
-    assert "demo" in output(one, "tenant", "list")

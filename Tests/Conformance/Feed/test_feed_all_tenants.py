@@ -202,7 +202,6 @@ def test_a_tenant_without_settings_blocks_no_other(fresh: Callable[..., Cluster]
 def test_records_from_before_the_upgrade(tmp_path: Path) -> None:
     """The index begins with format 7, so the earlier changes come as current records."""
     with upgraded("unfinalized/format4", tmp_path) as (cluster, _, told):
-        cluster.finalize()
         earlier = Api(cluster.node).ok("POST", "/v1/people", {"addresses": told["opted_out"]})
         customer, key = Customer(cluster), feed_key(cluster)
         entries, end = poll(cluster.node, key, "")

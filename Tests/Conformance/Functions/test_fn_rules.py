@@ -787,17 +787,6 @@ def test_many_tenants_have_a_rule_each(four: Cluster, tmp_path: Path) -> None:
     assert ask(four.node, four.api_key, [address()]) == [ALLOW]
 
 
-def test_rules_wait_for_the_upgrade(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
-    """A node of release 0.3.0 would not run them."""
-    cluster = fresh(release=4)
-    cluster.node.stop()
-    cluster.node.run()
-    for name, manifest in (("law", ""), ("check", "tenant: demo"), ("check", "reasons: [a]")):
-        folder = rule(tmp_path, name, 'export default { check: () => "allow" };', manifest)
-        done = quell("fn", "deploy", folder, "--cluster", cluster.file, env=CACHE)
-        assert done.returncode != 0 and "quell upgrade finalize" in done.stderr, done
-
-
 def test_the_manuals_rule(four: Cluster, tmp_path: Path) -> None:
     """The files of Docs/functions/rules.md, as they are printed."""
     acme, key = new_tenant(four)

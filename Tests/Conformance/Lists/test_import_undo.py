@@ -131,7 +131,8 @@ def test_an_id_undoes_every_date_and_reason(cluster, lists, api):
         id = re.search(r"import ID ([0-9a-f]{16})", lists(rows, place=place).stdout)[1]
         assert all(any(mark["suppressed"] for mark in api.marks(person)) for person in people)
         done = lists(rows, "--undo", id, place=place)
-        assert done.returncode == 0 and done.stdout.startswith("7 suppressions removed, 0 stay"), done
+        assert done.returncode == 0, done
+        assert done.stdout.startswith("7 suppressions removed, 0 stay"), done
         assert not any(mark["suppressed"] for person in people for mark in api.marks(person))
     again = quell("import", "--undo", id, "--cluster", cluster.file)
     assert again.returncode == 1 and "no active suppression" in again.stderr, again
@@ -225,7 +226,6 @@ def test_a_resumed_import_keeps_its_id(fresh, tmp_path):
 
 def test_an_undo_by_id_keeps_what_an_import_without_one_wrote(tmp_path):
     with upgraded("unfinalized/format3", tmp_path) as (cluster, _, told):
-        cluster.finalize()
         node, early, late = cluster.node, told["imported"], address()
         assert undo(node, post(node, [early, late])) == (1, 1)
         assert decisions(Api(node), early, late) == ["deny", "allow"]

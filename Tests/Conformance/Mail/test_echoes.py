@@ -74,8 +74,9 @@ def test_the_echo_of_a_domain_rule_after_a_restart(fresh: Callable[..., Cluster]
 
 def test_an_upgraded_tenant_may_have_a_forwarder(tmp_path: Path) -> None:
     with upgraded("unfinalized/format4", tmp_path) as (one, _, _):
-        one.finalize()
         run(one, "fn", "deploy", "--shipped", "webhook")
+        assert not is_stored(Api(one.node), POSTMARK)
+        one.finalize()
         assert not is_stored(Api(one.node), POSTMARK)
         assert "skipped a stop" in run(one, "fn", "logs", "webhook")
         assert "tenant forwarders demo" in quell("doctor", "--cluster", one.file).stdout

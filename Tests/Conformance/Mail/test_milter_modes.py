@@ -89,22 +89,6 @@ def test_observing_spends_no_cap(fresh):
     assert has_whole_cap(reader)
 
 
-def test_nothing_is_counted_before_finalization(tmp_path):
-    """A node of 0.3.0 would report the rows as allows."""
-    one = Cluster(tmp_path / "dev", "--worker-threads", "1", *FLAGS)
-    one.start(release=4).stop()
-    with one, MailServer(port_of(one.node)) as server:
-        api = Api(one.node)
-        assert server.send(HELLO, address(), mode="observe").decision == "accept"
-        problem(api.send("POST", "/v1/observe", {"addresses": ["a"], "outcome": "skip"}), 409)
-        problem(api.send("GET", "/v1/observations"), 409)
-        one.finalize()
-        eventually(lambda: api.send("GET", "/v1/observations").status == 200, "the new format")
-        observe(one.node, ["a"], outcome="skip")
-        eventually(lambda: api.ok("GET", "/v1/observations?by=outcome")["counts"] == [
-            {"outcome": "skip", "recipients": 1}], "only the later one")
-
-
 def test_suppress_mode_keeps_headers_and_sender(nodes, server):
     """It still drops recipients and replaces a placeholder; a misspelled option defers."""
     reader = address()

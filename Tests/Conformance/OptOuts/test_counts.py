@@ -13,11 +13,12 @@ from concurrent.futures import ThreadPoolExecutor
 import lmdb
 import pytest
 
-from api import FORM, Api, Page, problem, submit, visit
+from api import FORM, Api, Page, one_click, problem, submit, visit
 from cluster import Cluster, address, eventually, quell
 from counts import NEWS, click, counted, events, links
 from mails import bounce, hand
 from planted import linked
+from samples import upgraded
 from subscriber import manage_path, run, save
 
 CLICKS = 100_000 if os.environ.get("QUELL_LIVE") == "full" else 2_000
@@ -208,25 +209,6 @@ def test_too_many_tags_are_refused(fresh):
     eventually(lambda: counted(api.node, "tag", tag="other") == {"other": 1}, "it counts as other")
 
 
-def test_refused_until_the_upgrade_is_finalized(fresh):
-    old = fresh(release=3)
-    api, reader = Api(old.node), address()
-    earlier = api.links([reader])[0]
-    rule = ("tenant", "soft-bounces", "demo", "--count", "3", "--window", "60d")
-    verbs = (rule, ("key", "add", "desk", "--scopes", "support"), ("stats",))
-    for path in ("/v1/links", "/v1/check"):
-        problem(api.send("POST", path, {"addresses": [reader], **NEWS, "tag": "t"}), 409)
-    for verb in verbs:
-        assert "finalize" in quell(*verb, "--cluster", old.file).stderr, verb
-    old.stop()
-    old.start().finalize()
-    eventually(lambda: quell(*rule, "--cluster", old.file).returncode == 0, "the rule")
-    click(old.node, earlier)
-    eventually(lambda: counted(old.node, "provider") == {"unknown": 1}, "an earlier link counts")
-    for verb in verbs:
-        assert quell(*verb, "--cluster", old.file).returncode == 0, verb
-
-
 def test_counts_survive_retries_a_kill_and_a_new_disk(fresh):
     three = fresh(nodes=3)
     domains = ("gmail.com", "outlook.com", "yahoo.com", "icloud.com", "own.example")
@@ -286,3 +268,9 @@ def test_repair_counts_what_each_node_missed_in_a_rolling_restart(fresh):
     run(three, "repair")
     for node in three.nodes:
         eventually(lambda node=node: counted(node, "tag") == {"roll": 12}, f"exact at {node.name}")
+
+
+def test_a_link_from_before_format_4_counts_without_a_provider(tmp_path):
+    with upgraded("0.1.0-format1", tmp_path) as (old, _, told):
+        assert one_click(old.node, told["link"].removeprefix("/u/")).status == 200
+        eventually(lambda: counted(old.node, "provider") == {"unknown": 1}, "the count")

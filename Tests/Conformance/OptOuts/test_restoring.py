@@ -225,7 +225,6 @@ def test_every_node_follows_and_so_does_a_backup(fresh, tmp_path):
 
 def test_a_deletion_before_format_5_stays_final(tmp_path):
     with upgraded("unfinalized/format4", tmp_path) as (old, _, told):
-        old.finalize()
         run(old, "topic", "rm", "offers", "--stream", "marketing")
         done = run(old, "topic", "add", "offers", "--stream", "marketing", code=64)
         assert "permanently" in done.stderr

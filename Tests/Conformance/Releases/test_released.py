@@ -87,6 +87,9 @@ def test_what_a_release_wrote_is_there(sample, clock):
                 people = asked["decisions"]
                 found = Api(node).check_many(list(people), asked["stream"], asked["topic"])
                 assert [now["decision"] for now in found] == list(people.values())
+        cluster.finalize()
+        for node in cluster.nodes:
+            answers(node, told)
 
 
 def answers(node, told):
@@ -121,24 +124,19 @@ def denies(node, readers):
     return said == {"deny"}
 
 
-def test_finalize_moves_its_log_and_loses_nothing(sample, clock):
-    """Until `quell upgrade finalize` the log stays where that release finds it. Afterwards it is
-    written in segments, and what was taken before and after is there when all nodes are killed."""
+def test_a_start_raises_its_format_and_loses_nothing(sample, clock):
+    """Opt-outs from before and after `quell upgrade finalize` outlive a kill of all nodes."""
     directory, told = sample
     for name in ("n1", "n2", "n3"):
         forget_birth(directory / name)
-    has_segments = any(directory.glob("n1/*.log"))  # from 0.2.0 on
     with running(directory, told, clock) as cluster:
         first, readers = cluster.nodes[0], [address() for _ in range(20)]
-
-        def segments():
-            return [len(list(node.data.glob("*.log"))) for node in cluster.nodes]
-
+        assert {node.status()["format"]["disk"] for node in cluster.nodes} == {9}
         for reader in readers[:10]:
             assert one_click(first, Api(first).token(reader)).status == 200
-        assert segments() == [0, 0, 0] or has_segments
+        eventually(lambda: all(len(list(node.data.glob("*.log"))) >= 2 for node in cluster.nodes),
+                   "segments on every node")
         cluster.finalize()
-        eventually(lambda: min(segments()) >= 2, "segments on every node")
         for reader in readers[10:]:
             assert one_click(first, Api(first).token(reader)).status == 200
         for node in cluster.nodes:
@@ -191,8 +189,6 @@ def test_a_cache_node_of_format_5_starts_and_gets_an_outbox(tmp_path):
                        flags=[("--storage-mode", "cache")])
         api = Api(cache)
         assert (api.decision(told["opted_out"]), api.decision(told["allowed"])) == ("deny", "allow")
-        cluster.finalize()
-        eventually(lambda: cache.status()["format"]["disk"] >= 9, "the cache node's format")
         token = api.token(told["allowed"])
         cluster.node.stop()
         assert one_click(cache, token).status == 503

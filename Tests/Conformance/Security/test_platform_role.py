@@ -3,7 +3,7 @@
 import hashlib
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -164,13 +164,3 @@ def test_a_cache_node_enforces_the_role(web: Platform) -> None:
     for request in ("GET /v1/status", "POST /v1/session", "GET /v1/keys?tenant=*",
                     "GET /v1/functions"):
         problem(send(cache, web.key, request), 403)
-
-
-def test_the_role_waits_for_finalize(fresh: Callable[..., Cluster]) -> None:
-    """Both the command and the route refuse it."""
-    one = fresh(release=7)
-    one.node.stop()
-    one.node.run()
-    assert "upgrade finalize" in verb(one.node, "admin-key", "add", "web", *ROLE, "check", code=64)
-    answer = send(one.node, one.admin_key, "POST /v1/admin-keys/restricted", role="platform")
-    assert answer.status == 409 and "upgrade finalize" in answer.text, answer

@@ -119,16 +119,10 @@ def test_invalid_requests_create_no_key(node):
     assert made.status == 200 and "tenant_only" not in made.json()
 
 
-def test_the_option_waits_for_finalize(fresh):
-    cluster = fresh(release=7)
-    cluster.node.stop()
-    cluster.node.run()
-    problem(post_key(cluster.node, scopes=["view"], tenant_only=True), 409)
-    done = quell(*ADD, "--cluster", cluster.file)
-    assert done.returncode and "upgrade finalize" in done.stderr and not done.stdout, done
-    cluster.finalize()
-    assert whoami(cluster.node, verb(cluster.node, *ADD)).json()["tenant_only"] is True
-    assert "key grace of demo: support (tenant only)" in verb(cluster.node, "trail")
+def test_the_key_and_the_audit_log_show_the_option(fresh):
+    node = fresh().node
+    assert whoami(node, verb(node, *ADD)).json()["tenant_only"] is True
+    assert "key grace of demo: support (tenant only)" in verb(node, "trail")
 
 
 def test_the_session_reports_a_frequency_cap(fresh):
