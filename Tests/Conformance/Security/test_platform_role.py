@@ -109,7 +109,8 @@ def test_adding_restores_and_alters_nothing(web: Platform) -> None:
     web.run("tenant add c-3")
     for command in 2 * ["stream add login --class transactional --essential",
                         "stream add bills --class transactional", "topic add due --stream bills"]:
-        assert "essential" not in json.loads(web.run(f"{command} --tenant c-3 --json"))
+        added = json.loads(web.run(f"{command} --tenant c-3 --json"))
+        assert added.get("essential", False) == ("--essential" in command)
     web.run("topic set due --stream bills --title Reminders --tenant c-3")
     bills = {"tenant": "c-3", "name": "bills", "class": "transactional"}
     web.refuses("essential", "POST /v1/streams", **bills, essential=True)
