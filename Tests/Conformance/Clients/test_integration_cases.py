@@ -415,7 +415,8 @@ CONDITIONS = {
     "an outage: only the idle connection denies": Condition("denying", ("503",), repeats=3),
 }
 CLIENTS = ("python", "django", "nodemailer", *FRAMEWORKS, "swift")
-CONNECT_FOR_EACH_CALL = ("rails", "swift")
+# These keep no connection that has failed to decide.
+CLOSE_AFTER_UNKNOWN = ("rails", "swift")
 # A silent connection costs a third of this time.
 SILENCE_DEADLINE = 15
 BLOCKED = "blocked@example.org"
@@ -483,7 +484,7 @@ def seen(request: pytest.FixtureRequest, own: Cluster,
 @pytest.mark.parametrize("client, title", [
     (client, title) for client in CLIENTS for title, case in CONDITIONS.items()
     if not (client == "django" and case.is_outage) and not (client == "swift" and case.is_paused)
-    and not (client in CONNECT_FOR_EACH_CALL and case.old == "denying")])
+    and not (client in CLOSE_AFTER_UNKNOWN and case.old == "denying")])
 def test_condition(seen: dict[tuple[str, str], Any], client: str, title: str) -> None:
     if (client, title) not in seen:
         pytest.skip("the client is not built, or this machine permits no mount namespace")
@@ -502,7 +503,8 @@ def test_condition(seen: dict[tuple[str, str], Any], client: str, title: str) ->
     # During an outage, a client may try one new connection a second.
     extra = case.repeats + case.is_outage * int(found.seconds)
     assert found.requests <= mails + extra
-    keeps_none = client in CONNECT_FOR_EACH_CALL or case.new[-1] == "reset"
+    keeps_none = client == "swift" or case.new[-1] == "reset" or (
+        case.is_outage and client in CLOSE_AFTER_UNKNOWN)
     assert found.connections <= (mails if keeps_none else 1) + extra
     if found.first:
         assert len({one["message"] for one in found.first}) == 1

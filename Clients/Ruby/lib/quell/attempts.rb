@@ -10,7 +10,9 @@ module Quell
     REPEATS = 3
 
     # `undecided` is true after `unknown` or 503, and `spent` once there is no reason to repeat it.
-    Attempt = Struct.new(:endpoint, :repeat, :address, :status, :counts, :undecided, :spent, :ended)
+    # `reused` is true while it has an earlier call's connection. `http` is set after a response.
+    Attempt = Struct.new(:endpoint, :repeat, :address, :status, :counts, :undecided, :spent, :ended,
+                         :reused, :reconnected, :http)
 
     attr_reader :all
 
@@ -22,8 +24,9 @@ module Quell
       @tag = Queue.new << true if decides && body[:tag]
     end
 
-    # The body for an attempt that has connected.
+    # The body for an attempt that has connected. If it connects again, a node may have its tag.
     def json_for(attempt)
+      attempt.counts = false
       attempt.counts = @tag&.pop(true)
       @json
     rescue ThreadError # Another attempt has the tag.
@@ -32,7 +35,7 @@ module Quell
 
     # Returns a further attempt, or nil.
     def repeat
-      return if all.count(&:repeat) == REPEATS
+      return if all.count { _1.repeat || _1.reconnected } >= REPEATS
 
       failed = all.find { worth_repeating?(_1) && _1.endpoint.take_repeat } or return
       failed.spent = true
@@ -57,6 +60,13 @@ module Quell
 
     def note_outage = all.each { _1.endpoint.note_failure(_1.repeat) }
 
+    # Keeps only the winner's connection: a balancer may hold the others on a node that is cut off.
+    def release(winner)
+      all.select(&:http).each do |one|
+        one.equal?(winner) ? one.endpoint.idle.keep(one.http, one.address) : one.http.finish
+      end
+    end
+
     private
 
     def decisions(response)
@@ -69,7 +79,9 @@ module Quell
       return false if attempt.spent
 
       # Repeats must not pile up on a node that is slow or accepts no connection.
-      count = all.count { _1.endpoint == attempt.endpoint && !(_1.ended && _1.address) }
+      count = all.count do |one|
+        one.endpoint == attempt.endpoint && !one.reused && !(one.ended && one.address)
+      end
       attempt.undecided || count < [2, attempt.endpoint.address_count].max
     end
   end

@@ -2,6 +2,7 @@
 
 require "net/http"
 require "socket"
+require_relative "idle_connections"
 require_relative "race"
 
 module Quell
@@ -15,12 +16,13 @@ module Quell
     # How long an outage is remembered after the last call that failed.
     OUTAGE_SECONDS = 5
 
-    attr_reader :url, :address_count
+    attr_reader :url, :address_count, :idle
     attr_accessor :resting_until
 
     def initialize(url, tls)
       @url = url
       @tls = tls
+      @idle = IdleConnections.new
       @resting_until = @address_count = @down_until = @repeats_at = 0
       @avoided = [] # Addresses that have failed, the most recent one last.
     end

@@ -18,6 +18,8 @@ module Quell
     CHECKS = %w[/v1/check /v1/prepare].freeze
     FAILURES = [Error, SystemCallError, IOError, SocketError, Timeout::Error, JSON::ParserError,
                 OpenSSL::SSL::SSLError, Net::HTTPBadResponse, Net::HTTPHeaderSyntaxError].freeze
+    # What a request raises on a connection that the server has closed.
+    RESETS = [SystemCallError, IOError, OpenSSL::SSL::SSLError, Net::OpenTimeout].freeze
 
     def initialize(urls, key, tls)
       urls = Array(urls).join(" ").scan(/[^\s,]+/).map { |url| URI(url.chomp("/")) }
@@ -43,12 +45,14 @@ module Quell
         attempt { exchange(one, seconds, method, path, headers) { attempts.json_for(one) } }
       end
       failures = []
+      winner = nil
       repeat = -> { attempts.repeat if failures.none? { |_, error| rejection?(error) } }
       race.each((repeat if fails_open)) do |one, response|
         result = response.is_a?(Exception) ? response : attempt { yield response }
         unless result.is_a?(Exception)
           @stalled_until = 0
           attempts.note_success(one, response)
+          winner = one
           return result
         end
         # Another node may lack the newer opt-out, and report that the recipient has signed up.
@@ -69,6 +73,7 @@ module Quell
         rest(one.endpoint)
         one.endpoint.avoid(one.address)
       end
+      attempts&.release(winner) if process == Process.pid
     end
 
     def stalled? = now < @stalled_until
@@ -82,6 +87,7 @@ module Quell
 
     def rest(endpoint)
       endpoint.resting_until = now + REST_SECONDS
+      endpoint.idle.close
     end
 
     # Returns the block's value, or the failure that it raised.
@@ -107,12 +113,8 @@ module Quell
 
     # The block returns the body, once there is a connection.
     def exchange(one, seconds, method, path, headers)
-      http, one.address = one.endpoint.connect(seconds)
-      begin
-        target = one.endpoint.url.path + path
-        response = http.send_request(method, target, yield, @headers.merge(headers))
-      ensure
-        http.finish if http.started?
+      response = with_connection(one, seconds) do |http|
+        http.send_request(method, one.endpoint.url.path + path, yield, @headers.merge(headers))
       end
       status = one.status = response.code.to_i
       return JSON.parse(response.body, symbolize_names: true) if status == 200
@@ -124,6 +126,27 @@ module Quell
 
       # A 404 without a node's problem document comes from a proxy that has no route.
       raise(status == 404 && !cause ? Rejected : Refused, text)
+    end
+
+    # If an earlier call's connection has been closed, the block runs once more with a new one.
+    def with_connection(one, seconds, &)
+      kept = one.endpoint.idle.take unless one.repeat
+      begin
+        return use(one, *kept, &) if (one.reused = !kept.nil?)
+      rescue *RESETS
+        one.reused = one.address = nil
+        one.reconnected = true
+        one.endpoint.idle.close
+      end
+      use(one, *one.endpoint.connect(seconds), &)
+    end
+
+    # A request that fails or is killed closes its connection, which may hold half a response.
+    def use(one, http, address)
+      one.address = address
+      yield(http).tap { one.http = http }
+    ensure
+      http.finish if !one.http && http.started?
     end
 
     def detail(body)
