@@ -5,11 +5,11 @@ import shutil
 import pytest
 
 from api import Api
-from cluster import Cluster, eventually
+from cluster import Cluster, eventually, is_heard, is_running, split
 from disks import SmallDisk
 from faults import Fault, built
 from releases import formats
-from samples import described, exported, forget_birth, unpack
+from samples import accept, described, exported, forget_birth, unpack
 
 
 @pytest.fixture(params=[2, 3])
@@ -29,6 +29,7 @@ def assert_whole(cluster, told):
     first, _, behind = cluster.nodes
     for node in first, behind:
         node.run(wait=False)
+    accept(cluster)  # The sample has been offline for long.
     for node in first, behind:
         node.wait_ready()
         eventually(lambda node=node: exported(Api(node), told) == sorted(told["marks"]),
@@ -74,7 +75,10 @@ def test_a_full_file_system(stopped, tmp_path):
         forget_birth(node.data)
         disk.begin("full")
         node.run(wait=False)
-        assert node.reap() == 75, node.log_end()
+        # The files may have free pages for the migration; the log then stays in log.mdb.
+        eventually(lambda: not is_running(node.pid) or is_heard(split(node.admin)[1]), "its start")
+        assert is_running(node.pid) or node.reap() == 75, node.log_end()
+        node.kill()
         disk.end("full")
         assert_whole(cluster, told)
     finally:

@@ -80,7 +80,8 @@ class Member:
         # The last byte says whether it holds all marks, which makes it a member and no cache node.
         own = struct.pack(
             ">BQQQHHB", 1, self.node, self.epoch, self.cluster, *self.versions, not self.is_cache)
-        own += field(self.name) + field(b"z9") + field(b"") + field(b"127.0.0.1:9")
+        own += field(self.name) + field(b"z9") + field(b"")
+        own += field(b"" if self.is_cache else b"127.0.0.1:9")
         return own + exchange
 
     def link(self, place):

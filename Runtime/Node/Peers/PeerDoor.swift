@@ -351,13 +351,13 @@ final class PeerDoor: PeerService {
         if peer.clusterID != 0 { hasMetCluster = true }
         if peer.isHandingOver { return handovers[link] = peer.node }
         if links.isEmpty { failures = DialFailures() }
+        refused[String(decoding: peer.place, as: UTF8.self)] = nil
         if !peer.holdsAll, let guests { return guests.linked(link, peer) }
         // The places beyond are those of cache nodes.
         guard links.count < PeerOptions().links else { return server?.end(link) ?? () }
         let name = String(decoding: peer.name, as: UTF8.self)
         let version = min(release.format, peer.protocolRange.upperBound)
         links[peer.node] = Linked(id: link, identity: peer, version: version)
-        refused[String(decoding: peer.address, as: UTF8.self)] = nil
         nodes[link] = peer.node
         log.notice("linked", ["peer.name": name, "peer.id": hexText(peer.node.raw)])
         members?.linked(peer)

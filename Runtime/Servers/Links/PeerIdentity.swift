@@ -60,6 +60,9 @@ public struct PeerIdentity: Equatable, Sendable {
     /// The node in its life: what a link is to.
     public var origin: Origin { Origin(node: node, epoch: epoch) }
 
+    /// How logs name the node: by its address, or by its name if it has none, as a cache node.
+    public var place: [UInt8] { address.isEmpty ? name : address }
+
     /// The protocol version that both speak: the highest of both; nil if there is none.
     public func agreed(with other: PeerIdentity) -> UInt16? {
         let highest = min(protocolRange.upperBound, other.protocolRange.upperBound)

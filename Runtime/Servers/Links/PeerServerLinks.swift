@@ -130,8 +130,7 @@ extension PeerServer {
             service.unlinked(link.id, fate)
         } else if fate != .duplicate, fate != .farewell(.duplicate) {
             // Whose hello opened says where it is reached; its socket's port helps no operator.
-            let named = link.peer.flatMap { $0.address.isEmpty ? nil : $0.address }
-            let address = link.dialed ?? named ?? link.stream.peer
+            let address = link.dialed ?? link.peer?.place ?? link.stream.peer
             guard link.dialed == nil, fate.isOfStranger else {
                 return service.failed(address: address, fate)
             }

@@ -14,7 +14,7 @@ from cluster import BINARY, RELEASE, Cluster, address, eventually, quell
 from member import Ended, Member
 from planted import is_linked
 from releases import NEWEST, RELEASED, formats, needs_released, run_as
-from samples import described, in_place, running
+from samples import accept, described, in_place, running
 
 WAY_BACK = "install 0.9.0 here and on every other node, run `quell upgrade finalize`, and then"
 
@@ -26,11 +26,6 @@ def denies(node, readers):
     return said == {"deny"}
 
 
-def click(node, token):
-    """Whether the node has acknowledged the opt-out."""
-    return one_click(node, token).status == 200
-
-
 def test_a_voter_that_comes_late_raises_its_files_and_catches_up(tmp_path):
     told = in_place("0.9.0-format2-killed", tmp_path)
     cluster = Cluster(tmp_path, base=described(tmp_path, told), nodes=3)
@@ -40,6 +35,8 @@ def test_a_voter_that_comes_late_raises_its_files_and_catches_up(tmp_path):
     try:
         for node in first, second:
             node.run(wait=False)
+        # The sample has been offline for long, so two voters do not resume by themselves.
+        accept(cluster)
         first.wait_ready()
         # An external ID needs format 3, and nobody has finalized.
         Api(first).ok("POST", "/v1/suppressions", {
@@ -108,6 +105,9 @@ def test_only_empty_nodes_and_cache_nodes_may_offer_old_versions(tmp_path):
             assert not connects(cluster=own, **hello), hello
             eventually(lambda count=count: node.log.read_text().count(WAY_BACK) == count,
                        f"the advice for {hello}")
+        assert not connects(cluster=own, **hello)
+        assert node.status()["format"]["refused"] == [
+            {"address": "127.0.0.1:9", "speaks": "4 to 8"}, {"address": "m", "speaks": "3 to 8"}]
 
 
 @needs_released
@@ -127,7 +127,7 @@ def test_an_operator_who_rolls_anyway_loses_nothing_on_the_way_back(fresh, old_f
 
     def opt_out(node):
         clicked = [readers.pop() for _ in range(5)]
-        taken = [reader for reader in clicked if click(node, tokens[reader])]
+        taken = [reader for reader in clicked if one_click(node, tokens[reader]).status == 200]
         acknowledged.extend(taken)
         return taken
 
@@ -146,7 +146,10 @@ def test_an_operator_who_rolls_anyway_loses_nothing_on_the_way_back(fresh, old_f
     first.wait_ready()
     assert denies(first, acknowledged) and len(opt_out(first)) == 5
     eventually(lambda: is_unknown(third), "the last old voter allows nothing")
-    assert opt_out(third) and opt_out(cache), "nodes that are cut off still take clicks"
+    assert opt_out(third), "a voter that is cut off still takes clicks"
+    # A cache node that is cut off cannot acknowledge a click, but keeps it in its outbox.
+    acknowledged.append(readers.pop())
+    one_click(cache, tokens[acknowledged[-1]])
 
     for node in cluster.nodes:
         run_as(node, RELEASED, wait=False)
@@ -173,11 +176,13 @@ def test_an_old_cache_node_keeps_its_outbox_until_it_is_upgraded(fresh):
     voter, (cache,) = cluster.node, cluster.caches
     token = Api(voter).token(reader)
     voter.stop()
-    assert click(cache, token)
+    one_click(cache, token)
     cache.stop()
     run_as(voter, BINARY)
     cache.run({RELEASE: "8"}, wait=False)
     eventually(lambda: WAY_BACK in voter.log.read_text(), "the refusal")
     assert not cache.is_ready()
+    assert voter.status()["format"]["refused"] == [{"address": "c1", "speaks": "3 to 8"}]
     run_as(cache, BINARY)
     eventually(lambda: Api(voter).decision(reader) == "deny", "the click from the outbox")
+    assert voter.status()["format"]["refused"] == []
