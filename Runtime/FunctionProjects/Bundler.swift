@@ -91,10 +91,19 @@ package enum Bundler {
         }
     }
 
-    /// The folder in which the engine's files ship; nil if this build has none.
-    static func shippedFolder() throws(Failure) -> String? {
-        EngineLibrary.places(beside: try FunctionKitSources.program(), folder: "javascript")
+    /// The folder in which the engine's files and esbuild ship.
+    static func shippedFolder() throws(Failure) -> String {
+        let found: String? =
+            EngineLibrary.places(beside: try FunctionKitSources.program(), folder: "javascript")
             .first { FileManager.default.fileExists(atPath: $0 + "/engine.wasm") }
+        guard let found else {
+            throw Failure(
+                .configuration,
+                "this build of Quell has no JavaScript engine; install a package, or see what "
+                    + "`make build` reports"
+            )
+        }
+        return found
     }
 
     /// Whether a module imports anything but "quell" and "quell:test".

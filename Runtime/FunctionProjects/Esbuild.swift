@@ -15,10 +15,11 @@ struct Esbuild {
     /// Takes the program that ships with Quell, unless QUELL_ESBUILD names another.
     init(for entry: String, in folder: String) throws(Failure) {
         let chosen: String? = ProcessInfo.processInfo.environment["QUELL_ESBUILD"]
-        let shipped: String? = try Bundler.shippedFolder().map { $0 + "/esbuild" }
-        guard let found = chosen.map(Self.absolute) ?? shipped,
-            FileManager.default.isExecutableFile(atPath: found)
-        else {
+        let found: String =
+            if let chosen { Self.absolute(chosen) } else {
+                try Bundler.shippedFolder() + "/esbuild"
+            }
+        guard FileManager.default.isExecutableFile(atPath: found) else {
             let cause: String =
                 chosen.map { "is not at \($0); correct or unset QUELL_ESBUILD" }
                 ?? "this build of Quell lacks; install a package of Quell, or build it again online"

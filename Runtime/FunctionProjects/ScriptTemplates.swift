@@ -69,13 +69,7 @@ package enum ScriptTemplates {
     }
 
     private static func editorFiles() throws(Failure) -> Contents {
-        guard let folder = try Bundler.shippedFolder() else {
-            throw Failure(
-                .configuration,
-                "this build of Quell has no JavaScript engine; install a package, or see what "
-                    + "`make build` reports"
-            )
-        }
+        let folder: String = try Bundler.shippedFolder()
         let types = try Files.read(folder + "/quell.d.ts", limitBytes: Toolchain.moduleBytes)
         let configuration = """
             {
