@@ -108,7 +108,7 @@ enum Given {
     ) throws(Failure) -> [GivenAddress] {
         let lines: [Substring] = try Files.text(path, limitBytes: .max)
             .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-        let found = lines.enumerated().filter { !$0.element.isEmpty }.map {
+        let found = lines.enumerated().filter { !$0.element.allSatisfy(\.isWhitespace) }.map {
             GivenAddress(text: String($0.element), name: "the address in line \($0.offset + 1)")
         }
         guard !found.isEmpty else {

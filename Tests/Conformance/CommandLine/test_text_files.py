@@ -50,7 +50,7 @@ def saved(request, one, tmp_path):
 
 def test_addresses(saved, one):
     person = "müller." + address()
-    file = saved.file(person + "\n")
+    file = saved.file(person + "\n \n")
     is_read = saved.run("suppress", "--file", file, *NEWS) is not None
     assert Api(one.node).decision(person) == ("deny" if is_read else "allow")
     for words, code, part in [
@@ -124,4 +124,4 @@ def test_secrets(saved):
 def test_an_address_with_a_lost_character_is_invalid(one):
     """Another program's decoder has replaced the character, so the recipient is unknown."""
     done = quell("check", "m\ufffdller@example.com", *NEWS, "--cluster", one.file)
-    assert done.returncode != 0 and "invalid_address" in done.stdout, done
+    assert done.returncode == 1 and done.stdout.endswith("\tinvalid\n"), done
