@@ -136,13 +136,6 @@ public struct PersonReport: Sendable {
         self.history = history
     }
 
-    /// Whom it is about, and who has stated it.
-    public var heading: String {
-        guard let first = statements.first else { return "" }
-        let nodes = Set(statements.map(\.node)).sorted().joined(separator: ", ")
-        return "report on \(first.word("address")), person \(first.subject), by \(nodes)"
-    }
-
     /// The address, its hash and its tenant.
     public var recipient: String {
         guard let one = statements.first else { return "" }

@@ -48,7 +48,8 @@ def test_a_chain_is_restored_and_its_hole_is_named(fresh, tmp_path):
     def restore(*sources, into):
         return quell("restore", *sources, "--data", tmp_path / into, "--keys",
                      tmp_path / f"{into}-keys", "--recovery-key", one.dir / RECOVERY)
-    assert f"opt-outs from {last_moment} on" in restore(folder, into="whole").stdout
+    whole = restore(folder, into="whole").stdout
+    assert f"opt-outs made after {last_moment[:19].replace('T', ' ')} UTC" in whole
     alone = restore(middle, last, into="alone")
     assert alone.returncode == 65 and "name a full backup" in alone.stderr, alone
     aside = middle.rename(tmp_path / middle.name)

@@ -49,7 +49,7 @@ def test_one_voter_goes_on(fresh):
 
     alive(first, SHORT)
     assert decisions(first, readers) == {"deny"}
-    shown = eventually(lambda: "NO MAJORITY: n2, n3 missing" in (told := recover(first)).stdout
+    shown = eventually(lambda: "no check returns allow: n2, n3" in (told := recover(first)).stdout
                        and told, "both are missed", every=0.2)
     assert shown.returncode == 1, shown
     soon = recover(first, "--from", "n1", "--lost", "n2,n3")

@@ -114,7 +114,8 @@ def test_the_regulators_question(three, tmp_path):
     assert done.returncode == 0, done
     assert f"The first opt-out was at {since[:19].replace('T', ' ')} UTC." in done.stdout
     assert "Of 1 suppression in the history, 1 no longer applies" in done.stdout
-    assert '"method":"phone"' in done.stdout and "by n1, n2, n3" in done.stdout
+    assert '"method":"phone"' in done.stdout
+    assert all(f"\t{node.name} at " in done.stdout for node in three.nodes)
     offline = verify(file.read_text(), public_key(three))
     assert offline.returncode == 0, offline
     assert offline.stdout.splitlines()[:-1] == done.stdout.splitlines()[:-1]
