@@ -10,7 +10,7 @@ enum WrongPurgeRule: Hashable {
     case bug(SeededBugs.Bug)
     case mistake(PurgeMistake)
 
-    /// Random worlds rarely have a comparison that outlives an order; `PurgeOrderTests` has one.
+    /// Few worlds have a comparison that outlives an order; `SimulatorTests` runs one.
     static let all: [WrongPurgeRule] =
         SeededBugs.Bug.ofPurges.filter { $0 != .comparisonOutlivesOrder }.map(WrongPurgeRule.bug)
         + PurgeMistake.allCases.map(WrongPurgeRule.mistake)
@@ -42,7 +42,7 @@ enum WrongPurgeRule: Hashable {
         case .bug(.purgesBeforeWorkersKnow): (2_000, "allows")
         case .bug(.purgesOnlyOnArrival): (2_001, "has rows")
         case .bug(.comparesWhilePurging): (2_039, "lacks a purged record")
-        case .bug(.comparesAcrossOrders): (2_648, "lacks a purged record")
+        case .bug(.comparesAcrossOrders): (2_824, "lacks a purged record")
         case .bug(.pullBlanksPurged): (2_004, "held: ")
         case .bug(.pullSkipsPurged): (2_004, "not healed")
         case .bug: (2_002, "allows")

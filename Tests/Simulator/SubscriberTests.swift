@@ -16,8 +16,8 @@ struct SubscriberTests {
 
     /// Where the search starts, for the bugs that the first seeds do not show.
     static let findingSeeds: [SeededBugs.Bug: UInt64] = [
-        .exceptionInTopicRecord: 10, .exceptionSharedByScopes: 19, .undoHonoursExceptions: 9,
-        .liftsBeforeOptOutsDurable: 143, .enabledInOneStep: 10, .cacheIgnoresDomainAge: 22,
+        .exceptionInTopicRecord: 37, .exceptionSharedByScopes: 37, .undoHonoursExceptions: 9,
+        .liftsBeforeOptOutsDurable: 145, .enabledInOneStep: 15, .cacheIgnoresDomainAge: 22,
     ]
 
     @Test("no opt-out is lost, and a topic that is taken back is allowed")
