@@ -43,8 +43,7 @@ import Testing
                 if found.contains(where: { !isTaken($0.bytes) }) { refused.append(value) }
             }
         }
-        // Within a name, U+FFFD is a letter that is lost.
-        #expect(missed == [0xFFFD])
+        #expect(missed.isEmpty)
         #expect(refused.isEmpty)
     }
 }

@@ -15,8 +15,6 @@ enum AddressShape {
     }
 
     /// True if a character of the address is lost: nobody can tell whose it was.
-    ///
-    /// It may stand as a second reading, never as the only one.
     static func hasGap(_ address: [UInt8]) -> Bool {
         address.span.string.unicodeScalars.contains("\u{FFFD}")
     }

@@ -89,7 +89,7 @@ enum AddressToken {
         add(Array(written))
         guard let likeliest = readings.first, !AddressShape.hasGap(likeliest) else { return nil }
         let literal = AddressShape.address(written, host.name[...])
-        return readings.enumerated().map { at, bytes in
+        return readings.filter { !AddressShape.hasGap($0) }.enumerated().map { at, bytes in
             FoundAddress(bytes: bytes, isAlternative: at > 0, isLiteral: bytes == literal)
         }
     }

@@ -91,9 +91,8 @@ enum AddressCell {
         if let text = CellRepair.text(cell), let pieces = AddressPieces(text).addresses {
             for address in pieces { addresses.insert(address) }
         }
-        if let written = AddressShape.written(cell) {
+        if let written = AddressShape.written(cell), !AddressShape.hasGap(written) {
             let isOnly = addresses.found.isEmpty
-            if isOnly, AddressShape.hasGap(written) { return }
             addresses.insert(FoundAddress(bytes: written, isAlternative: !isOnly, isLiteral: true))
         }
         if addresses.found.count <= CellLimits.addresses { found += addresses.found }
