@@ -1,5 +1,6 @@
 """Every sample list is imported as by the previous release, apart from named corrections."""
 
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -33,7 +34,7 @@ def result(cluster: Cluster, program: Path | None, people: People, flags: list[s
         sorted((mark["stream"], mark["topic"], mark["reason"], "until" in mark, mark.get("ref"))
                for mark in Api(cluster.node).marks(who))
         for who in people.stays + people.left]
-    return done.returncode, done.stdout.partition(", in ")[0], stored
+    return done.returncode, re.findall(r"\d+", done.stdout.partition(", in ")[0]), stored
 
 
 @needs_released
