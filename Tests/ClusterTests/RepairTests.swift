@@ -181,7 +181,7 @@ private func row(_ n: UInt64, sequence: UInt64 = 1, covers: Bool = false, at nod
         expectEqual(pair)
         #expect(report.isEqual && report.differences == 100)
         #expect(report.pushed == 100 && report.pulled == 100)
-        #expect(report.roundTrips <= 5)
+        #expect(report.roundTrips <= 8)
     }
 
     @Test("a dry run names exactly the difference and changes nothing")

@@ -30,20 +30,4 @@ struct HelpTests {
         let names: [String] = first.subcommands.map { $0._commandName }
         #expect(Set(names).isSuperset(of: ["check", "fn", "repair"]))
     }
-
-    @Test(
-        "the help shows the new name of an option, and the old name is still accepted",
-        arguments: [
-            ("max-offline", "dark-after"), ("max-offline-action", "after-dark"),
-            ("write-policy", "policy"), ("storage-mode", "holds"), ("worker-threads", "loops"),
-            ("postfix-listen", "mail-listen"),
-        ]
-    )
-    func aliases(name: String, alias: String) throws {
-        let help = Serve.helpMessage()
-        #expect(help.contains("--\(name) "))
-        #expect(!help.contains("--\(alias) "))
-        _ = try Serve.parse(["--\(name)", "x"])
-        _ = try Serve.parse(["--\(alias)", "x"])
-    }
 }

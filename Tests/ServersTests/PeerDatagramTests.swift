@@ -19,7 +19,9 @@ private final class Silence: DatagramsOwner {
     @Test("packets of a linked peer arrive, the largest too; without a link none leaves")
     func arrive() throws {
         let rig = try PeerRig()
-        let (a, b) = (try rig.node(1), try rig.node(2))
+        // Only members also get each packet over TCP.
+        let a = try rig.node(1, describe: { $0.holdsAll = false })
+        let b = try rig.node(2, describe: { $0.holdsAll = false })
         #expect(!a.sendDatagram(to: b.node, [1]))
         try rig.dial(a, b)
         rig.until { a.link != nil && b.link != nil }

@@ -94,8 +94,15 @@ private final class Recording {
     )
     func releases(dialing: UInt16, accepting: UInt16) throws {
         let rig = try PeerRig()
-        let a = try rig.node(1, describe: { $0.protocolRange = 9...dialing })
-        let b = try rig.node(2, describe: { $0.protocolRange = 9...accepting })
+        // Only members also get each packet over TCP.
+        let a = try rig.node(
+            1,
+            describe: { ($0.protocolRange, $0.holdsAll) = (9...dialing, false) }
+        )
+        let b = try rig.node(
+            2,
+            describe: { ($0.protocolRange, $0.holdsAll) = (9...accepting, false) }
+        )
         try rig.dial(a, b)
         rig.until { a.link != nil && b.link != nil }
         #expect(a.send([1]) && b.send([2]))

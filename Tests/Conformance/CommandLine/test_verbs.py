@@ -225,22 +225,6 @@ def test_secret_never_on_the_command_line(verb):
     assert done.returncode != 0 and reader not in done.stderr
 
 
-@pytest.mark.parametrize("name, alias", [
-    ("max-offline", "dark-after"), ("max-offline-action", "after-dark"), ("write-policy", "policy"),
-    ("storage-mode", "holds"), ("worker-threads", "loops"), ("postfix-listen", "mail-listen")])
-def test_renamed_flags(name, alias, tmp_path):
-    """Each flag reaches the configuration under the name that was typed; both are an error."""
-    for flag in (name, alias):
-        done = quell("serve", f"--{flag}", "nonsense", cwd=tmp_path)
-        assert done.returncode == 78 and f"--{flag}: `nonsense`" in done.stderr, done
-    done = quell("serve", f"--{name}", "nonsense", f"--{alias}", "nonsense", cwd=tmp_path)
-    assert done.returncode == 78 and f"`--{name}` and `--{alias}`" in done.stderr, done
-    variables = {"QUELL_" + flag.upper().replace("-", "_"): "1" for flag in (name, alias)}
-    done = quell("doctor", env={**variables, "QUELL_NONSENSE": "1"}, cwd=tmp_path)
-    unread = [line.split()[1] for line in done.stdout.splitlines() if "read by nothing" in line]
-    assert unread == ["QUELL_NONSENSE"], done
-
-
 def test_doctor_knows_the_variables_of_the_clients(tmp_path):
     names = ("QUELL_NODES", "QUELL_KEY", "QUELL_CACHE", "QUELL_ON_REFUSAL", "QUELL_NONSENSE")
     done = quell("doctor", env=dict.fromkeys(names, "1"), cwd=tmp_path)

@@ -1,7 +1,7 @@
 """DESIGN 15 with real nodes: formats, who is refused, and when the new one may be written.
 
-The release before is mostly this one, told to imitate it (Docs/decisions/0009). The last tests run the
-released commit itself, where `Scripts/released.sh` has built it.
+The release before is mostly this one, told to imitate it (Docs/decisions/0009). The last test runs
+the released commit itself, where `Scripts/released.sh` has built it.
 """
 
 import json
