@@ -1,12 +1,14 @@
 // What an import says at its end, and why a row of it is refused.
 //
 //     {"accepted":2,"already":1,"invalid":1,"rejected":[{"line":5,"why":"..."}],
+//      "valid_rejected":1,                            of those, the rows with a valid address
+//      "doubtful":{"count":1,"line":6},               not stored, because that would be a guess
 //      "skipped":{"count":3,"line":7},                rows that are no part of a suppression list
 //      "dates_left_out":{"count":1,"line":9},         suppressed, with the time of the import
 //      "reasons_left_out":{"count":1,"line":9},       suppressed, for the reason of the request
 //      "refs_left_out":{"count":1,"line":9},          suppressed, without what the list calls them
 //      "before_consent":{"count":1,"line":9},         suppressed, though older than a consent
-//      "resubscribed":{"count":1,"line":9},           skipped for that; only if that was asked for
+//      "resubscribed":{"count":1,"line":9},           skipped for that
 //      "decisions":[{"action","column","value","count"}],"warnings":["..."],
 //      "id":"...",                                    for `undo`
 //      "cluster":"...","tenant":"...","pepper":"..."} only for `identify`
@@ -51,6 +53,9 @@ enum RowRefusal: Error, CustomStringConvertible {
     /// The row is an exception, and something other than this import stops its mail.
     case otherOptOut
     case tooManyExceptions(Int)
+
+    /// Whether the row names a recipient.
+    var losesOptOut: Bool { if case .noAddress = self { false } else { true } }
 
     var description: String {
         switch self {
@@ -139,9 +144,38 @@ extension Span<UInt8> {
 }
 
 extension ImportSession {
-    /// Writes the answer above.
-    func write(_ identity: ImportIdentity?, into json: inout JSONWriter) {
-        json.beginObject()
+    /// Responds with the answer above; after a doubt, it is part of a problem document.
+    func respond(_ identity: ImportIdentity?, into answer: inout HTTPAnswer) {
+        let report: ListReport = parser.report
+        guard let doubt = report.doubt else {
+            return answer.json(status: lostCount > 0 && !plan.isPart ? .unprocessable : .ok) {
+                $0.beginObject()
+                write(report, identity, into: &$0)
+            }
+        }
+        var body: [UInt8] = []
+        body.appendJSON { json in
+            json.beginObject()
+            json.field("type", "about:blank")
+            json.field("title", "Bad Request")
+            json.field("status", 400)
+            let done: String = plan.undo == nil ? "stored" : "undone"
+            let counts: String =
+                "\(accepted + already) recognized opt-outs are \(done), and "
+                + "\(report.doubtful.count) doubtful rows are not"
+            json.field("detail", "\(counts): \(doubt).\(idSentence)")
+            write(report, identity, into: &json)
+        }
+        answer.start(.badRequest)
+        answer.send("application/problem+json", body.span)
+    }
+
+    /// Writes the members, and ends their object.
+    private func write(
+        _ report: ListReport,
+        _ identity: ImportIdentity?,
+        into json: inout JSONWriter
+    ) {
         json.field("accepted", accepted)
         json.field("already", already)
         json.field("invalid", invalid)
@@ -155,6 +189,8 @@ extension ImportSession {
             json.endObject()
         }
         json.endArray()
+        if lostCount > 0 { json.field("valid_rejected", lostCount) }
+        json.field("doubtful", report.doubtful)
         json.field("skipped", skipped)
         json.field("dates_left_out", datesLeftOut)
         json.field("reasons_left_out", reasonsLeftOut)
@@ -166,7 +202,7 @@ extension ImportSession {
         json.field("exceptions", restoredExceptions)
         json.field("stops_transactional", transactional)
         // Also with a count of 0: the commands of 0.9.0 look for the field.
-        json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed)
+        json.field("resubscribed", resubscribed, evenIfNone: plan.skipsResubscribed == true)
         if objections != (0, 0, 0) {
             json.field("objections_accepted", objections.accepted)
             json.field("objections_already", objections.already)
@@ -181,7 +217,7 @@ extension ImportSession {
             for name in writtenStreams.values.sorted() { json.string(name) }
             json.endArray()
         }
-        if plan.undo == nil { json.fields(of: parser.report, and: warnings) }
+        if plan.undo == nil { json.fields(of: report, and: warnings) }
         if let origin = plan.origin { json.field("id", hexText(origin.id.raw)) }
         if let identity {
             json.field("cluster", hexText(identity.cluster))

@@ -1,8 +1,8 @@
 // Finds the rows of an import that are older than the recipient's consent.
 //
-// Last year's list still names people who have resubscribed since. Such a row is counted, and
-// skipped on request. A consent to one topic says nothing about the other topics, so a row for the
-// whole stream is skipped only if another opt-out keeps those stopped.
+// Last year's list still names people who have resubscribed since. Such a row is skipped if
+// its date is known to be the opt-out's. A consent to one topic says nothing about the other
+// topics, so a row for the whole stream is skipped only if another opt-out keeps those stopped.
 
 import Cluster
 import NodeCatalog

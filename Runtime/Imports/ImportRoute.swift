@@ -153,9 +153,9 @@ package final class ImportService {
         var options = ListOptions(column: column, ref: ref, nowMillis: worker.now().wallMillis)
         try call.readChoices(into: &options)
         if reason == .erasure { options.allowsErasure = true }
-        let skipsResubscribed = try call.isSwitchedOn("skip_resubscribed")
-        if skipsResubscribed { try worker.needMarks() }
-        options.skipsResubscribed = skipsResubscribed
+        let skipsResubscribed: Bool? = try call.choice("skip_resubscribed")
+        if skipsResubscribed == true { try worker.needMarks() }
+        options.skipsResubscribed = skipsResubscribed == true
         options.essentialStreams = tenant.namedStreams.filter { $0.isEssential }.map { $0.name }
         let takesDomainRules = try call.isSwitchedOn("domain_rules")
         if takesDomainRules { try worker.needDomainRules(tenant) }
@@ -173,8 +173,10 @@ package final class ImportService {
             isInferred: try call.isSwitchedOn("inferred"),
             options: options,
             skipsResubscribed: skipsResubscribed,
+            hasOptOutDates: try call.isSwitchedOn("opt_out_dates"),
             takesDomainRules: takesDomainRules,
             pepper: hexText(tenant.digester.fingerprint),
+            isPart: call.parameter("id") != nil,
             identifies: call.parameter("identify") != nil,
             undo: undo,
             origin: try importOrigin(call, by: asker),
@@ -219,7 +221,9 @@ package final class ImportService {
         stage(session)
         guard imports[session.exchange] != nil else { return }
         let rowsCount = session.accepted + session.already + session.skipped.count + session.invalid
-        if session.form?.lacksLines(rowsCount: rowsCount) == true, !session.parser.asksForDryRun {
+        if session.form?.lacksLines(rowsCount: rowsCount + session.doubtfulCount) == true,
+            !session.parser.asksForDryRun
+        {
             return refuse(
                 session,
                 "The list has no line breaks: curl's -d removes them. Send it with --data-binary "
@@ -347,7 +351,11 @@ package final class ImportService {
         // What cannot be read shows no consent, so the row is suppressed.
         let latest: UInt64 = max(millis, row.person?.latestMillis ?? 0)
         var consent: LaterConsent = (try? laterConsent(key, after: latest)) ?? .absent
-        if consent == .whole, session.plan.skipsResubscribed {
+        let isDateKnown: Bool =
+            row.person.map { $0.latestMillis != nil }
+            ?? (row.isOptOutDate || session.plan.hasOptOutDates)
+        let skipsResubscribed: Bool = session.plan.skipsResubscribed ?? isDateKnown
+        if consent == .whole, skipsResubscribed {
             if !row.isContinuation { session.resubscribed.add(line: row.line) }
             return .skipped
         }
@@ -392,7 +400,7 @@ package final class ImportService {
         }
         let isFirst = session.stage(record, standing: standing)
         guard isFirst, isNew, session.noteNew(key) else { return .already }
-        if consent == .whole, session.plan.skipsResubscribed {
+        if consent == .whole, skipsResubscribed {
             if !row.isAlternative { session.importedAfterConsent.add(line: row.line) }
         } else if consent != .absent, !row.isAlternative {
             session.beforeConsent.add(line: row.line)
@@ -547,14 +555,13 @@ package final class ImportService {
             }
         }
         let isOneBadLine = session.invalid == 1 && session.rejected[0].line == 1
-        if isOneBadLine, suppressed + session.skipped.count == 0, !session.isExport {
+        let othersCount: Int = session.skipped.count + session.doubtfulCount + session.lostCount
+        if isOneBadLine, suppressed + othersCount == 0, !session.isExport {
             return worker.completeHTTP(session.exchange) {
                 $0.problem(.badRequest, detail: "Line 1: \(session.rejected[0].why).")
             }
         }
-        worker.completeHTTP(session.exchange) { answer in
-            answer.json { session.write(identity, into: &$0) }
-        }
+        worker.completeHTTP(session.exchange) { session.respond(identity, into: &$0) }
     }
 
     /// Where imported rows go: what the command line binds the progress of a list to.
@@ -595,9 +602,13 @@ package final class ImportService {
 
 extension Call {
     /// Whether a parameter is `true`, `1` or without a value; `false` and `0` are accepted too.
-    fileprivate func isSwitchedOn(_ name: StaticString) throws -> Bool {
+    fileprivate func isSwitchedOn(_ name: StaticString) throws -> Bool { try choice(name) ?? false }
+
+    /// The same, but nil for a missing parameter.
+    fileprivate func choice(_ name: StaticString) throws -> Bool? {
         switch parameter(name).map({ String(decoding: $0, as: UTF8.self).lowercased() }) {
-        case nil, "false", "0": return false
+        case nil: return nil
+        case "false", "0": return false
         case "", "true", "1": return true
         default: throw Refused(.badRequest, "`\(name)` must be true or false.")
         }
@@ -617,15 +628,16 @@ extension Call {
                     + "Leave out `all`."
             )
         }
-        options.skipsNeverSubscribed = try isSwitchedOn("skip_never_subscribed")
-        guard !options.skipsNeverSubscribed || !options.takesAll else {
+        options.skipsNeverSubscribed = try choice("skip_never_subscribed")
+        guard options.skipsNeverSubscribed != true || !options.takesAll else {
             throw Refused(.badRequest, "`skip_never_subscribed` cannot be combined with `all`.")
         }
         options.allowsErasure = try isSwitchedOn("allow_erasure")
-        options.isStrict = try isSwitchedOn("strict")
+        options.isStrict = try choice("strict") ?? true
         func text(of name: StaticString) -> String? {
             parameter(name).map { String(decoding: $0, as: UTF8.self) }
         }
+        options.encoding = text(of: "charset") ?? declaredCharset
         options.streamColumn = text(of: "stream_column")
         options.topicColumn = text(of: "topic_column")
         options.reason = text(of: "reason").flatMap { Reason(named: $0) }
@@ -648,6 +660,14 @@ extension Call {
         guard !options.takesAll || options.conditions.isEmpty else {
             throw Refused(.badRequest, "Pass either `all` or `where`.")
         }
+    }
+
+    /// The `charset` of `Content-Type`; nil for one such as `binary`, which names no encoding.
+    private var declaredCharset: String? {
+        let parts: [Substring] = String(decoding: contentType, as: UTF8.self).lowercased()
+            .split { ";= \"".contains($0) }
+        let name: String? = parts.drop { $0 != "charset" }.dropFirst().first.map { String($0) }
+        return name.flatMap { ListEncoding.isSupported($0) ? $0 : nil }
     }
 
     /// Whether the body may be a list by its media type; which kind of list, its bytes tell.

@@ -80,12 +80,17 @@ struct ImportPlan {
     /// The caller guessed `scope`, so its opt-outs and blocks must stop no transactional mail.
     var isInferred: Bool = false
     let options: ListOptions
-    /// Rows that are older than a consent to the same mail are skipped.
-    var skipsResubscribed: Bool = false
+    /// Whether rows that are older than a consent to the same mail are skipped; with nil, those
+    /// whose date is known to be the opt-out's.
+    var skipsResubscribed: Bool?
+    /// The caller knows that every date in the list is that of the opt-out.
+    var hasOptOutDates: Bool = false
     /// Rows such as `*@corp.example`, and exported domain rules, become domain rules.
     var takesDomainRules: Bool = false
     /// Fingerprint of what the tenant's digests are made with, in hex.
     let pepper: String
+    /// The request is a part of an import whose ID it names, so a rejected row does not fail it.
+    var isPart: Bool = false
     /// The caller wants to know where its rows go.
     let identifies: Bool
     /// Nil unless the list is undone by time.
@@ -163,8 +168,11 @@ final class ImportSession {
     var already = 0
     var invalid = 0
     var rejected: [(line: Int, why: String)] = []
+    /// Rejected rows that have a valid address or a recipient hash.
+    private(set) var lostCount: Int = 0
     /// Rows that say that the person may be written to.
     var skipped = ListTally()
+    private(set) var doubtfulCount: Int = 0
     var datesLeftOut = ListTally()
     var reasonsLeftOut = ListTally()
     var refsLeftOut = ListTally()
@@ -302,11 +310,12 @@ final class ImportSession {
     func takeNotes() {
         for refusal in batch.refusals {
             let why = refusal.fault.description
-            reject(refusal.line, why)
+            reject(refusal.line, why, isLost: refusal.fault.mayLoseOptOut)
             if refusal.isFatal { fatal = (refusal.line, why) }
             if case .needsChoice = refusal.fault { needsChoice = true }
         }
         skipped.add(batch.skipped)
+        doubtfulCount += batch.doubtfulCount
         datesLeftOut.add(batch.datesLeftOut)
         reasonsLeftOut.add(batch.reasonsLeftOut)
     }
@@ -319,8 +328,9 @@ final class ImportSession {
         let line: Int = row.line
         if row.isAlternative {
             switch (last, outcome) {
-            case (.refused, .already), (.refused, .accepted):
+            case (.refused(let why), .already), (.refused(let why), .accepted):
                 invalid -= 1
+                if why.losesOptOut { lostCount -= 1 }
                 if rejected.last?.line == line { rejected.removeLast() }
             case (.already, .accepted): already -= 1
             default: return
@@ -332,7 +342,7 @@ final class ImportSession {
         case .already: already += 1
         case .skipped: skipped.add(line: line)
         case .postponed: break
-        case .refused(let why): reject(line, why.description)
+        case .refused(let why): reject(line, why)
         }
     }
 
@@ -351,12 +361,17 @@ final class ImportSession {
         case (_, .already): objections.already += 1
         case (_, .skipped): objections.skipped += 1
         case (.refused, .refused), (_, .postponed): break
-        case (_, .refused(let why)): reject(row.line, why.description)
+        case (_, .refused(let why)): reject(row.line, why)
         }
     }
 
-    func reject(_ line: Int, _ why: String) {
+    func reject(_ line: Int, _ why: RowRefusal) {
+        reject(line, why.description, isLost: why.losesOptOut)
+    }
+
+    private func reject(_ line: Int, _ why: String, isLost: Bool) {
         invalid += 1
+        if isLost { lostCount += 1 }
         if rejected.count < Limits.importRejectedCount { rejected.append((line, why)) }
     }
 }

@@ -42,7 +42,7 @@ extension ImportService {
             else { break }
             session.exceptions.removeLast()
             guard let drafts = try? drafts(restoring: key, session) else {
-                session.reject(line, RowRefusal.otherOptOut.description)
+                session.reject(line, .otherOptOut)
                 continue
             }
             session.add(drafts)

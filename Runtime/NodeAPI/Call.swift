@@ -76,7 +76,9 @@ package struct Call {
         limits.bytes = Limits.batchBodyBytes
         limits.depth = Limits.jsonDepth
         do {
-            return try JSONValue(parsing: body, limits: limits)
+            // Programs on Windows begin a file with a byte order mark.
+            let hasMark: Bool = body.starts(with: [0xEF, 0xBB, 0xBF])
+            return try JSONValue(parsing: hasMark ? Array(body.dropFirst(3)) : body, limits: limits)
         } catch {
             throw Refused(.badRequest, "The body is not JSON: \(error).")
         }

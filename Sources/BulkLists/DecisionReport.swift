@@ -41,6 +41,14 @@ extension ListDecisions {
         )
     }
 
+    /// Fails an import that has read its whole list, if anything in it was doubtful.
+    func requireNoDoubt(file: String) throws(Failure) {
+        guard let doubt else { return }
+        let rows: String = Terminal.count(doubtfulCount, "doubtful row is", "doubtful rows are")
+        if doubtfulCount > 0 { note("\(file): \(rows) left out") }
+        throw Failure(.usage, "\(file == "-" ? "standard input" : file): \(doubt)")
+    }
+
     /// Prints the warnings on standard error.
     func warn(file: String) {
         for warning in warnings { note("\(file): warning: \(warning)") }

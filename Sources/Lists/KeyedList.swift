@@ -102,6 +102,16 @@ public struct KeyedList {
                 func cell(_ index: Int) -> [UInt8] { index < cells.count ? cells[index] : [] }
                 let value: [UInt8] = layout.value.map(cell) ?? []
                 for key in layout.key.map({ [cell($0)] }) ?? cells.filter({ !$0.isEmpty }) {
+                    guard
+                        shape == .lines || key.allSatisfy({ $0 < 0x80 })
+                            || text.span.extracting(row.range).isUTF8
+                            || shape == .addresses && !ListAddress.isInternational(key.span.string)
+                    else {
+                        throw KeyedListFault(
+                            line: row.line,
+                            "the key is not UTF-8; save the file as CSV UTF-8"
+                        )
+                    }
                     omissions.keysCount += 1
                     do throws(KeyedListFault) {
                         for reading in try readings(of: key, line: row.line) {

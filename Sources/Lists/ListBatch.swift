@@ -31,6 +31,8 @@ public struct ListRow: Equatable, Sendable {
     public let reason: Reason?
     /// When the person opted out, in milliseconds since 1970; nil when the row does not say.
     public let createdAtMillis: UInt64?
+    /// That date is known to be the opt-out's, and not the sign-up's or that of an earlier one.
+    public var isOptOutDate: Bool = false
     /// When the suppression ends by itself, in milliseconds since 1970; nil for never.
     public var untilMillis: UInt64?
     /// Who it is about in a row of Quell's own export; an address beside it takes precedence.
@@ -101,6 +103,9 @@ public struct ListTally: Equatable, Sendable {
     /// Counts nothing yet.
     public init() {}
 
+    /// Such as `2 rows, starting at line 7`.
+    var words: String { "\(count) row\(count == 1 ? "" : "s"), starting at line \(firstLine)" }
+
     /// Counts a row.
     public mutating func add(line: Int) {
         if count == 0 { firstLine = line }
@@ -124,6 +129,8 @@ public struct ListBatch: Sendable {
     public internal(set) var refusals: [ListRefusal] = []
     /// Rows that say that the person may be written to; they are no part of a suppression list.
     public internal(set) var skipped = ListTally()
+    /// Rows that only a guess would suppress; `ListReport.doubt` says why.
+    public internal(set) var doubtfulCount: Int = 0
     /// Rows whose time of opting out, or end, could not be read; the person is in `rows`.
     public internal(set) var datesLeftOut = ListTally()
     /// Rows whose reason could not be read; the person is in `rows`.
@@ -132,8 +139,8 @@ public struct ListBatch: Sendable {
     /// Holds nothing.
     public init() {}
 
-    /// People, refusals and skipped rows.
-    public var count: Int { rows.count + refusals.count + skipped.count }
+    /// People, refusals, and skipped and doubtful rows.
+    public var count: Int { rows.count + refusals.count + skipped.count + doubtfulCount }
 
     /// Forgets the rows and keeps the room.
     public mutating func removeAll() {
@@ -141,6 +148,7 @@ public struct ListBatch: Sendable {
         rows.removeAll(keepingCapacity: true)
         refusals.removeAll(keepingCapacity: true)
         skipped = ListTally()
+        doubtfulCount = 0
         datesLeftOut = ListTally()
         reasonsLeftOut = ListTally()
     }
@@ -180,6 +188,7 @@ public struct ListBatch: Sendable {
                 isObjection: row.isObjection,
                 reason: row.reason,
                 createdAtMillis: row.createdAtMillis,
+                isOptOutDate: row.isOptOutDate,
                 untilMillis: row.untilMillis,
                 person: row.person.map { person in
                     ExportedPerson(

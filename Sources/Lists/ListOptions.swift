@@ -62,16 +62,15 @@ public struct ListOptions: Sendable {
     public var takesAll: Bool = false
     /// The list also contains subscribers, so a row without a state is no opt-out, but an error.
     public var hasSubscribers: Bool = false
-    /// Does not suppress contacts whose state is "never subscribed" or "non-subscribed".
-    public var skipsNeverSubscribed: Bool = false
+    /// Skips or suppresses contacts who have never subscribed; with nil, their rows are doubtful.
+    public var skipsNeverSubscribed: Bool?
     /// Rows with one of these values are opt-outs, and so are rows that another column stops.
     public var conditions: [ListCondition] = []
     /// Columns that are not read, by name or number from 1; in JSON, by path.
     public var ignoredColumns: [String] = []
     /// The conditions alone select the opt-outs; no other value counts.
     public var isExclusive: Bool = false
-    /// Refuses the list if a column that is not read, or is read by a guess, could change the
-    /// result.
+    /// A column is doubtful if ignoring it, or its usual reading, could give a wrong result.
     public var isStrict: Bool = false
     /// The column of each row's stream; nil detects it, and `none` ignores the streams and topics.
     public var streamColumn: String?
@@ -83,8 +82,10 @@ public struct ListOptions: Sendable {
     public var stream: String?
     /// The tenant's essential streams, in which an unsubscribe must not pass for a block.
     public var essentialStreams: [String] = []
-    /// Rows that are older than a consent will be skipped.
+    /// Rows whose date is earlier than a consent will be skipped, whatever the date means.
     public var skipsResubscribed: Bool = false
+    /// The encoding of text without a byte order mark, as iconv names it; nil is UTF-8.
+    public var encoding: String?
     /// A reason such as `GDPR` erases the recipient's data; otherwise it is left out.
     public var allowsErasure: Bool = false
     /// A valid address means only that mailbox: `-carl@` is not also `carl@`.
@@ -103,7 +104,9 @@ public struct ListOptions: Sendable {
 
     /// What a reading of the whole list has told of its dates; nil leaves it to the first rows.
     public var dates: ListDates?
-    /// Only looks at dates and states, for `ListParser.dates` and `question`: no row comes out.
+    /// What a reading of the whole list has told of its states; nil leaves it to the first rows.
+    public var foresight: ListForesight?
+    /// Only looks at dates and states, for `ListParser.dates` and `foresight`: no row comes out.
     public var isSurvey = false
 
     /// A survey has accepted the whole list, so its first rows alone are no cause for a refusal.
@@ -171,6 +174,8 @@ public struct ListReading: Equatable, Sendable {
     public var format: ListFormat?
     /// The encoding of the text.
     public var encoding = ListEncoding.utf8
+    /// The encoding that the caller has named, if that was used instead.
+    public var namedEncoding: String?
     /// The list came compressed.
     public var isCompressed = false
     /// Between two fields; nil in JSON.

@@ -17,7 +17,7 @@ internal import Wire
 /// Reads one list; a plain value.
 public struct ListParser: Sendable {
     private let options: ListOptions
-    private var source = ListText()
+    private var source: ListText
     private var reader: RowReader?
     private var held: [UInt8] = []
     private var heldStart = 0
@@ -47,8 +47,13 @@ public struct ListParser: Sendable {
         return people.dates.isOpen || people.states.needsSurvey
     }
 
-    /// After a survey of the whole list: why the caller must choose the rows; nil if it is clear.
-    public var question: RowFault? { reader?.people?.states.question(isWhole: true) }
+    /// After a survey: why no row of the list may be used.
+    public var refusal: RowFault? { reader?.people?.states.refusal(isWhole: true) }
+
+    /// After a survey: what it has found; nil unless it has read the whole list.
+    public var foresight: ListForesight? {
+        isEnded ? reader?.people?.states.foresight(isWhole: true) : nil
+    }
 
     /// Which values decided the rows so far, and what the caller should know about them.
     public var report: ListReport { reader?.people?.report ?? ListReport() }
@@ -56,6 +61,7 @@ public struct ListParser: Sendable {
     /// Begins a list.
     public init(options: ListOptions = ListOptions()) {
         self.options = options
+        source = ListText(encoding: options.encoding)
         if options.refusesDryRun { dryRun = DryRunScan() }
     }
 
@@ -280,6 +286,7 @@ public struct ListParser: Sendable {
     /// Decides what the list is, from the same bytes however they came.
     private mutating func open(_ range: Range<Int>, isWhole: Bool, _ batch: inout ListBatch) {
         reading.encoding = source.encoding
+        reading.namedEncoding = source.namedEncoding
         reading.isCompressed = source.isCompressed
         var text: [UInt8] = []
         swap(&text, &held)

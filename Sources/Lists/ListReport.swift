@@ -19,6 +19,10 @@ public struct ListReport: Equatable, Sendable {
     public internal(set) var decisions: [Decision] = []
     /// Sentences for the person who passed the list.
     public internal(set) var warnings: [String] = []
+    /// The rows that were not stored because only a guess would suppress them.
+    public internal(set) var doubtful: ListTally = ListTally()
+    /// Why an import fails after it has stored the other rows, and the options that decide.
+    public internal(set) var doubt: String?
     /// Some column holds a subscription state, or the caller chose the rows.
     public internal(set) var hasStates: Bool = false
 
@@ -65,13 +69,12 @@ extension StateColumn {
         return texts.map { condition(option, options, $0) }.joined(separator: " ")
     }
 
-    fileprivate func condition(_ option: String, _ options: ListOptions, _ value: String) -> String
-    {
+    func condition(_ option: String, _ options: ListOptions, _ value: String) -> String {
         options.spelled(option, "\(reference)=\(value)")
     }
 
     /// The column as an option names it.
-    fileprivate var reference: String {
+    var reference: String {
         !name.contains("=") && name != Self.hiddenName && name.first != "-"
             ? name : String(field + 1)
     }
@@ -102,13 +105,25 @@ extension StateColumn {
 private func rows(_ count: Int) -> String { count == 1 ? "1 row" : "\(count) rows" }
 
 extension ListStates {
+    /// Why no row may be used: an option is wrong or missing, or an audience is doubtful.
+    func refusal(isWhole: Bool) -> RowFault? {
+        options.isAudience ? question(isWhole: isWhole) : optionFault(isWhole: isWhole)
+    }
+
+    private func optionFault(isWhole: Bool) -> RowFault? {
+        if isWhole, let missing = columns.first(where: { !$0.isPresent }) {
+            return options.noSuchColumn(missing.name, among: [])
+        }
+        // The caller's stream settles it.
+        guard options.isStrict, options.stream == nil else { return nil }
+        return scopeNotes.doubt.map { .needsChoice($0) }
+    }
+
     /// Why the caller must choose the rows; nil if the rows so far are clear.
     ///
     /// `isWhole` says that all rows of the list have been counted.
     func question(isWhole: Bool) -> RowFault? {
-        if isWhole, let missing = columns.first(where: { !$0.isPresent }) {
-            return options.noSuchColumn(missing.name, among: [])
-        }
+        if let fault = optionFault(isWhole: isWhole) { return fault }
         if let column = invertedColumn {
             return .needsChoice(
                 "--only names the rows to deny, but its value in `\(column.name)` is a "
@@ -123,7 +138,9 @@ extension ListStates {
                     + column.condition("only", options, seen)
             )
         }
-        if options.isStrict, let doubt = scopeNotes.doubt { return .needsChoice(doubt) }
+        if options.isStrict, scopeNotes.hasLateScope, let doubt = scopeNotes.doubt {
+            return .needsChoice(doubt)
+        }
         guard isAmbiguous else { return nil }
         let open: [StateColumn] = active.filter(needsChoice(column:))
             .prefix(ListLimits.namedColumns).map { columns[$0] }
@@ -263,10 +280,9 @@ extension ListStates {
             let isAll: Bool = column.values.allSatisfy { $0.state.verdict == verdict }
             return isAll && !options.isAudience ? ", which would suppress every row" : ""
         }
-        return "`\(column.name)` has two readings. In a list of contacts, which Quell assumes by "
-            + "default, the inactive rows are the opt-outs: pass \(left) to confirm that"
-            + "\(caution(ifAll: .stop)). In a block list, the active rows are the opt-outs: pass "
-            + blocked + caution(ifAll: .allow)
+        return "`\(column.name)` has two readings. In a list of contacts, the inactive rows are "
+            + "the opt-outs: pass \(left)\(caution(ifAll: .stop)). In a block list, the active "
+            + "rows are the opt-outs: pass " + blocked + caution(ifAll: .allow)
     }
 
     fileprivate var decisions: [ListReport.Decision] {
@@ -319,17 +335,15 @@ extension ListStates {
             + "who opted out, pass \(options.spelled("where", "COLUMN=VALUE"))"
     }
 
-    /// Points out suppressions of contacts who have only not signed up yet.
-    fileprivate var neverSubscribedWarnings: [String] {
-        guard !options.isAudience, !isFullyChosen else { return [] }
-        return columns.flatMap { (column: StateColumn) -> [String] in
-            column.counts {
-                $0.state.isNeverSubscribed && $0.state.verdict == .stop && !$0.isMatch
-                    ? $0.count : 0
-            }.map {
-                "`\($0.label)` in `\(column.name)` suppresses \(rows($0.count)) for good, even if "
-                    + "a later list shows a subscription. To ignore this value, pass "
-                    + options.spelled("skip-never-subscribed")
+    /// Points out `not subscribed` rows that a stream had stored before its first `unsubscribed`.
+    fileprivate var lateLeaverWarnings: [String] {
+        guard !options.isAudience, !isFullyChosen, options.skipsNeverSubscribed == true else {
+            return []
+        }
+        return columns.filter(\.findings.hasLeft).flatMap { (column: StateColumn) -> [String] in
+            column.counts { $0.state.isNotSubscribed && !$0.isMatch ? $0.suppressedCount : 0 }.map {
+                "`\($0.label)` in `\(column.name)` has suppressed \(rows($0.count)) before the "
+                    + "first row that shows an unsubscribe; `quell import` judges the whole file"
             }
         }
     }
@@ -344,6 +358,9 @@ extension ListStates {
             if options.isExclusive { continue }
             for value in column.values where value.state.verdict == .stop && value.skippedCount > 0
             {
+                if value.state.isNotSubscribed || columns.contains(where: \.role.isChannel) {
+                    continue
+                }
                 found.append(
                     "skipped \(rows(value.skippedCount)) with `\(value.label)` in "
                         + "`\(column.name)`, which usually means that mail must stop"
@@ -391,12 +408,13 @@ extension PeopleReader {
             || states.active.contains {
                 ![.stopReason, .hint].contains(states.columns[$0].role.kind)
             }
-        let doubts: [String?] = [
-            states.uninterpreted, states.blockListDoubt, states.scopeNotes.doubt,
-        ]
+        (report.doubtful, report.doubt) = (states.doubtful.all, states.doubt)
+        let guesses: [String?] =
+            report.doubt == nil
+            ? [states.uninterpreted, states.blockListDoubt, states.scopeNotes.doubt] : []
         report.warnings =
-            doubts.compactMap { $0 } + states.conditionWarnings + states.scopeNotes.warnings
-        report.warnings += states.neverSubscribedWarnings
+            guesses.compactMap { $0 } + states.conditionWarnings + states.scopeNotes.warnings
+        report.warnings += states.lateLeaverWarnings
         if hasMorePages {
             report.warnings.append(
                 "the list is one page of several: it names a next page or a larger total. Make "
@@ -405,9 +423,7 @@ extension PeopleReader {
         }
         func warn(_ tally: ListTally, _ text: String) {
             guard tally.count > 0 else { return }
-            report.warnings.append(
-                "\(rows(tally.count)), starting at line \(tally.firstLine): \(text)"
-            )
+            report.warnings.append("\(tally.words): \(text)")
         }
         warn(
             erasuresLeftOut,

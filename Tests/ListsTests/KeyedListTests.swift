@@ -41,6 +41,15 @@ import Testing
         }
     }
 
+    @Test("a key is never guessed from bytes that are not UTF-8")
+    func guessedKey() {
+        for (text, shape) in [
+            ("m\u{FC}ller@b.co", KeyedList.Shape.addresses), ("b\u{FC}.de", .domains),
+        ] {
+            #expect(read(text.latin, shape).joined().contains("not UTF-8"))
+        }
+    }
+
     @Test("lists without named columns")
     func plain() {
         #expect(read("a, b\n\n #c \n".utf8, .lines) == ["1 a, b=", "3 #c="])

@@ -117,7 +117,8 @@ import Testing
             let list = ReadList(
                 header + "\na@b.co,A,SUBSCRIBED\nb@b.co,B,UNSUBSCRIBED\nc@b.co,C,NEVER_SUBSCRIBED\n"
             )
-            #expect(list.rows.count == 2 && list.skipped.count == 1)
+            #expect(list.rows.count == 1 && list.skipped.count == 1)
+            #expect(list.doubt?.contains("never subscribed") == true)
         }
     }
 
@@ -126,7 +127,8 @@ import Testing
         let list = ReadList(
             "a@b.co,valid,unsubscribed\nc@d.ee,valid,subscribed\ne@f.gr,valid,pending\n"
         )
-        #expect(list.rows.isEmpty && list.faults.first?.description.contains("`pending`") == true)
+        #expect(list.rows == ["1 a@b.co (unsubscribe)"])
+        #expect(list.doubt?.contains("`pending`") == true)
         let events = ReadList("a@b.co,active,unsubscribe\nc@d.ee,active,\n")
         #expect(events.rows == ["1 a@b.co (unsubscribe)"] && events.skipped.count == 1)
     }

@@ -49,11 +49,11 @@ import Testing
         #expect(ReadList("{\"x\":{\"Email\":\"a@b.co\"}}").reading.address?.name == "Email")
     }
 
-    @Test("an address in another encoding than the rest is refused, other cells are not read")
+    @Test("an address that is not UTF-8 is read as Windows-1252 and refused; other cells pass")
     func mixedEncodings() {
         let head = "address,name\na@b.co,Zoë Müller-Açar\nd@e.fr,"
         let list = ReadList(joined(head.bytes, [0xEB], "\ng".bytes, [0xEB], "@h.is,Bo\n".bytes))
-        #expect(list.rows == ["2 a@b.co", "3 d@e.fr"])
+        #expect(list.rows == ["2 a@b.co", "3 d@e.fr", "4 gë@h.is"])
         #expect(list.refusals == ["4"] && list.faults == [.notUTF8])
     }
 

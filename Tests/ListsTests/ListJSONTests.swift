@@ -71,7 +71,9 @@ import Wire
 
     @Test("comments and fences above JSON do not make it another list")
     func comments() {
-        let rows = "{\"email\":\"a@b.co\",\"status\":\"active\"}\n{\"email\":\"d@e.fr\"}\n"
+        let rows =
+            "{\"email\":\"a@b.co\",\"status\":\"active\"}\n"
+            + "{\"email\":\"d@e.fr\",\"status\":\"inactive\"}\n"
         for text in ["# exported today\n" + rows, "// x\n" + rows, "```json\n" + rows + "```\n"] {
             let list = ReadList(text)
             #expect(list.rows == ["3 d@e.fr"] && list.skipped.count == 1, "\(text)")

@@ -14,6 +14,7 @@ struct ReadList: Equatable {
     var dates = ListTally()
     var reasons = ListTally()
     var reading = ListReading()
+    var doubt: String?
 
     /// Reads a list that arrives in pieces which end at `cuts`, in batches of `limit`.
     init(
@@ -46,6 +47,7 @@ struct ReadList: Equatable {
         }
         take(&batch)
         reading = parser.reading
+        doubt = parser.report.doubt
         #expect(parser.isEnded && parser.heldBytes == 0)
     }
 

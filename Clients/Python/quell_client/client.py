@@ -400,21 +400,26 @@ class AsyncClient:
             self, source: Source, *, stream: Optional[str], topic: str = "*",
             reason: Optional[str] = None, column: Optional[str] = None,
             ref_column: Optional[str] = None, where: Iterable[str] = (), all_rows: bool = False,
-            skip_resubscribed: bool = False, allow_erasure: bool = False,
+            skip_resubscribed: Optional[bool] = None, allow_erasure: bool = False,
             domain_rules: bool = False, contacts: bool = False,
-            skip_never_subscribed: bool = False) -> Awaited[Imported]:
+            skip_never_subscribed: Optional[bool] = None, only: Iterable[str] = (),
+            ignore_column: Iterable[str] = (), strict: bool = True,
+            encoding: Optional[str] = None) -> Awaited[Imported]:
         """Suppresses a list: a file's path, a file's content as bytes, or a list of addresses.
 
-        `stream` is None only for a Quell export. Read `invalid` in the result: those rows were
-        rejected. After a `QuellError`, some rows may be stored, and repeating the call is safe.
+        `stream` is None only for a Quell export. Raises `QuellError`, once the other rows are
+        stored, if a row is doubtful or one with a valid address is rejected. Repeating the call
+        is safe. `invalid` in the result counts the rows without a valid address.
         """
         content = materialized(source)
         flags = {"all": all_rows, "skip_resubscribed": skip_resubscribed,
                  "allow_erasure": allow_erasure, "domain_rules": domain_rules, "contacts": contacts,
-                 "skip_never_subscribed": skip_never_subscribed}
+                 "skip_never_subscribed": skip_never_subscribed, "strict": strict}
         options = {
             "stream": stream, "topic": topic, "reason": reason, "column": column, "ref": ref_column,
-            "where": several(where), **{name: "true" for name, is_set in flags.items() if is_set}}
+            "where": several(where), "only": several(only), "ignore_column": several(ignore_column),
+            "charset": encoding, **{name: "true" if is_set else "false"
+                                    for name, is_set in flags.items() if is_set is not None}}
         # An empty list finds a live node, and gets one ID for all attempts, which an undo needs.
         empty = Request(with_query("/v1/import", stream=stream or "*", topic=topic, identify="1"),
                         b"address\n", headers={"Content-Type": "text/csv"})

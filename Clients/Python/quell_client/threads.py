@@ -337,9 +337,11 @@ class Client:
             self, source: Source, *, stream: Optional[str], topic: str = "*",
             reason: Optional[str] = None, column: Optional[str] = None,
             ref_column: Optional[str] = None, where: Iterable[str] = (), all_rows: bool = False,
-            skip_resubscribed: bool = False, allow_erasure: bool = False,
+            skip_resubscribed: Optional[bool] = None, allow_erasure: bool = False,
             domain_rules: bool = False, contacts: bool = False,
-            skip_never_subscribed: bool = False) -> Imported:
+            skip_never_subscribed: Optional[bool] = None, only: Iterable[str] = (),
+            ignore_column: Iterable[str] = (), strict: bool = True,
+            encoding: Optional[str] = None) -> Imported:
         """Suppresses a list: a file's path, a file's content as bytes, or a list of addresses."""
         content = materialized(source)
         return self._background().run(
@@ -348,7 +350,8 @@ class Client:
                 ref_column=ref_column, where=where, all_rows=all_rows,
                 skip_resubscribed=skip_resubscribed, allow_erasure=allow_erasure,
                 domain_rules=domain_rules, contacts=contacts,
-                skip_never_subscribed=skip_never_subscribed))
+                skip_never_subscribed=skip_never_subscribed, only=only, ignore_column=ignore_column,
+                strict=strict, encoding=encoding))
 
     def people(self, addresses: Iterable[str]) -> List[Optional[str]]:
         """The `person` of each address, as changes name it; None for what is no address.

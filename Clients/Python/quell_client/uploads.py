@@ -4,8 +4,9 @@ import contextlib
 import csv
 import http.client
 import io
+import json
 import os
-from typing import BinaryIO, Iterable, List, Tuple, Union
+from typing import BinaryIO, Dict, Iterable, List, Tuple, Union
 
 from .addresses import listed
 from .answers import Unusable
@@ -45,14 +46,30 @@ def upload(nodes: List[Node], path: str, file: BinaryIO) -> Imported:
         try:
             status, body = post(node, path, file)
             if status == 200:
-                return read_imported(body)
+                return completed(read_imported(body))
             failure = Failure.of_reply(status, body)
+            if status == 400 and failure.is_refusal:
+                # Not shortened, because its end names the option that decides, and the ID.
+                failure = failure._replace(cause=f"400 {json.loads(body)['detail']}")
         except (OSError, http.client.HTTPException, Unusable) as error:
             failure = Failure(str(error) or type(error).__name__)
         failures.append((node, failure))
         if failure.status == 400:
             break
     raise QuellError(Failure.of(failures))
+
+
+def completed(done: Imported) -> Imported:
+    """The result, unless the node has rejected a row with a valid address."""
+    if count := done.report.get("valid_rejected"):
+        causes: Dict[str, int] = {}
+        for row in done.report["rejected"]:
+            causes.setdefault(row["why"], row["line"])
+        lines = "; ".join(f"line {line}: {why}" for why, line in causes.items())
+        raise QuellError(Failure(
+            f"rows with a valid address were rejected: {count} ({lines}). The import's ID is "
+            f"{done.id}, and it has stored {done.accepted + done.already} rows", 422))
+    return done
 
 
 def post(node: Node, path: str, file: BinaryIO) -> Tuple[int, bytes]:

@@ -278,6 +278,12 @@ extension Operation {
             ]
             answers.append(JSONMember(name: "\(status)", value: .object(members)))
         }
+        if let (status, meaning) = partialAnswer {
+            let members: KeyValuePairs<String, JSONValue> = [
+                "description": .string(meaning), "content": OpenAPI.content(answer),
+            ]
+            answers.append(JSONMember(name: "\(status)", value: .object(members)))
+        }
         if isFunctions {
             let value = JSONValue.object(["description": .string("The function's own response.")])
             answers.append(JSONMember(name: "default", value: value))

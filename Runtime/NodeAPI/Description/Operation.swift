@@ -22,6 +22,8 @@ package struct Operation: Sendable {
     var refusals: [HTTPStatus] = []
     /// Refusals in words of their own and not as a problem document.
     var pages: [(status: Int, type: String, meaning: String)] = []
+    /// A status other than success that comes with the usual answer.
+    var partialAnswer: (status: Int, meaning: String)?
     /// The answer is the function's, whatever it is.
     var isFunctions = false
     /// The route is a POST that changes nothing, so it may ignore `dry_run`.

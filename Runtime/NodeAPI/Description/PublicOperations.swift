@@ -345,15 +345,17 @@ extension Operation {
             Parameter("where", .text, "`COLUMN=VALUE`: a value that means opt-out. Repeatable."),
             Parameter("only", .text, "Like `where`, but no other value counts. Repeatable."),
             Parameter("ignore_column", .text, "A column that is not read. Repeatable."),
-            Parameter("contacts", .flag, "The list has subscribers: refuse a row without a state."),
-            Parameter("skip_never_subscribed", .flag, "Skip contacts who have never subscribed."),
-            Parameter("strict", .flag, "Refuse the list if a doubtful column could matter."),
+            Parameter("contacts", .flag, "The list has subscribers, so every row needs a state."),
+            Parameter("skip_never_subscribed", .flag, "Skip or suppress who has never subscribed."),
+            Parameter("strict", .flag, "`false` guesses what a doubtful column means."),
+            Parameter("charset", .text, "The encoding of a list that is not UTF-8 or UTF-16."),
             Parameter("stream_column", .text, "The column of each row's stream, or `none`."),
             Parameter("topic_column", .text, "The column of each row's topic, or `none`."),
             Parameter("allow_erasure", .flag, "Let a row's reason erase the recipient's data."),
             Parameter("verbatim", .flag, "Suppress no second spelling of a valid address."),
             Parameter("inferred", .flag, "The stream is a guess: block no transactional mail."),
-            Parameter("skip_resubscribed", .flag, "Skip rows that are older than a consent."),
+            Parameter("skip_resubscribed", .flag, "Skip all rows older than a consent, or none."),
+            Parameter("opt_out_dates", .flag, "Every date in the list is that of the opt-out."),
             Parameter("domain_rules", .flag, "Import rows such as `*@example.com` as rules."),
             Parameter(
                 "copy_to_stream",
@@ -372,6 +374,7 @@ extension Operation {
             "text/csv", "text/plain", "application/json", "application/x-ndjson",
             "application/octet-stream",
         ].map { ($0, .text) }
+        $0.partialAnswer = (422, "A row with a valid address was rejected. The others are stored.")
     }
 }
 
@@ -462,6 +465,7 @@ extension Shape {
             "rejected": list(object(["line": count, "why": text]).named("RejectedRow")),
         ],
         optional: [
+            "valid_rejected": count,
             "skipped": tally, "dates_left_out": tally, "reasons_left_out": tally,
             "refs_left_out": tally, "copy_to_stream": flag, "essential": flag,
             "streams": list(text),

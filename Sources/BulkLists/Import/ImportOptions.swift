@@ -23,8 +23,8 @@ package struct ImportOptions {
     let choices: RowChoices
     /// The list also contains subscribers, so every row needs a state.
     let hasSubscribers: Bool
-    /// Skips rows that are older than the recipient's consent.
-    let skipResubscribed: Bool
+    /// Skips rows that are older than a consent; nil, only those whose date is the opt-out's.
+    let skipResubscribed: Bool?
     /// The start time of an import of this list that is to be undone.
     let undo: String?
     /// Ignores the progress of an interrupted run.
@@ -35,6 +35,29 @@ package struct ImportOptions {
     let json: Bool
     /// The build of the program; only the same build resumes an interrupted run.
     let build: (version: String, commit: String)
+
+    /// The options that change what a row does, each as `NAME=VALUE`.
+    ///
+    /// An interrupted import keeps its ID only if they are the same. Defaults are left out, so that
+    /// a new option does not change the identity of an import that does not use it.
+    var identity: [String] {
+        func flag(_ isSet: Bool) -> String? { isSet ? "true" : nil }
+        let named: KeyValuePairs<String, String?> = [
+            "stream": stream, "topic": topic, "reason": reason, "column": column,
+            "ref-column": refColumn, "stream-column": choices.streamColumn,
+            "topic-column": choices.topicColumn, "format": format?.rawValue,
+            "encoding": choices.encoding, "all": flag(choices.takesAll),
+            "contacts": flag(hasSubscribers), "no-strict": flag(!choices.isStrict),
+            "skip-never-subscribed": choices.skipsNeverSubscribed?.description,
+            "skip-resubscribed": skipResubscribed?.description,
+            "allow-erasure": flag(choices.allowsErasure),
+            "domain-rules": flag(choices.takesDomainRules), "undo": undo,
+        ]
+        let condition: String = choices.isExclusive ? "only" : "where"
+        var all: [String] = named.compactMap { name, value in value.map { "\(name)=\($0)" } }
+        all += choices.conditions.map { "\(condition)=\($0)" }
+        return all + choices.ignoredColumns.map { "ignore-column=\($0)" }
+    }
 
     /// Takes every option, so that a caller cannot forget one.
     package init(
@@ -47,7 +70,7 @@ package struct ImportOptions {
         format: ListReader.Format?,
         choices: RowChoices,
         hasSubscribers: Bool,
-        skipResubscribed: Bool,
+        skipResubscribed: Bool?,
         undo: String?,
         restart: Bool,
         sortBehind: Int,

@@ -19,7 +19,7 @@ package struct ImportRun {
     private var hasSent: Bool = false
     /// Rows of this run that name an unknown stream or topic.
     private var unknownScopes: LeftOut = LeftOut()
-    /// Rows of this run that `--skip-resubscribed` keeps because of a later import.
+    /// Rows of this run that are older than a consent, and kept because of a later import.
     private var importedAfterConsent: LeftOut = LeftOut()
     private var streamOption: StreamOption = StreamOption()
     /// What was read from which column.
@@ -54,16 +54,10 @@ package struct ImportRun {
                 try open.requireDomainRules()
             }
         }
-        // The journal of an earlier release lacks this field, and its import must keep its ID.
-        let choices: String = "\(options.choices)"
-            .replacing(", skipsNeverSubscribed: false", with: "")
         journal = ImportJournal(
             file: options.file,
             place: place,
-            options: [
-                options.stream ?? "", options.topic, options.reason ?? "", options.column ?? "",
-                options.format?.rawValue ?? "", choices, "\(options.skipResubscribed)",
-            ] + (options.refColumn.map { ["ref", $0] } ?? []) + (options.undo.map { [$0] } ?? []),
+            options: options.identity,
             build: options.build
         )
         journal.takeID(or: options.undo == nil ? id : nil)
@@ -105,6 +99,7 @@ package struct ImportRun {
         meter.clear()
         journal.remove()
         write()
+        try decisions.requireNoDoubt(file: options.file)
         let keptCount: Int = total.already + (total.objections?.already ?? 0)
         if options.undo != nil, total.invalid == 0, keptCount > 0 || total.people == 0 {
             if total.people == 0 {
@@ -334,7 +329,8 @@ extension ImportProgress {
         say(
             beforeConsent,
             "suppressed although the recipient resubscribed later",
-            "--skip-resubscribed skips such rows if the consent covers the same mail"
+            "Quell skips a row only if its date is that of the opt-out, as in a column "
+                + "`unsubscribed_at`, and the consent covers the same mail"
         )
         say(expiring, "will expire", "soft bounces and pauses are temporary")
         say(exceptions, "restored", "the topic is allowed again", noun: "exception")
@@ -354,6 +350,7 @@ extension ImportProgress {
         var members: [(String, JSONValue)] = [
             ("rows", .count(rows)), ("accepted", .count(accepted)), ("already", .count(already)),
             ("invalid", .count(invalid)), ("skipped", .count(skipped.count)),
+            ("doubtful", .count(decisions.doubtfulCount)),
             ("dates_left_out", .count(datesLeftOut.count)),
             ("reasons_left_out", .count(reasonsLeftOut.count)),
             ("refs_left_out", .count(refsLeftOut.count)),

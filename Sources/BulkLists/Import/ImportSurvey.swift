@@ -54,6 +54,7 @@ package struct ImportSurvey {
             )
         }
         write(found, reasons.sorted { ($1.value, $0.key) < ($0.value, $1.key) }, reader)
+        try reader.decisions.requireNoDoubt(file: file)
         return found.invalid > 0 || found.people == 0 ? .rejectedRows : nil
     }
 
@@ -111,6 +112,7 @@ package struct ImportSurvey {
         let members: [(String, JSONValue)] = [
             ("rows", .count(found.rows)), ("people", .count(found.people)),
             ("invalid", .count(found.invalid)), ("skipped", .count(found.skipped.count)),
+            ("doubtful", .count(decisions.doubtfulCount)),
             ("format", .maybe(reading.format)), ("encoding", .string(reading.encoding)),
             ("separator", .maybe(reading.separator)),
             ("header_line", .count(reading.headerLine)),

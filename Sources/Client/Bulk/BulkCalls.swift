@@ -121,13 +121,14 @@ extension QuellClient {
     /// Sending it again is harmless. `stream` is where to suppress, `*` for the whole tenant, nil
     /// when every row says it itself; `reason` is for rows that name none, nil for what the node
     /// takes. With `undo` the piece is taken back: what lists have written from that time on.
+    /// Without `skipsResubscribed`, a row is skipped if its opt-out is known to precede a consent.
     public func importPiece(
         _ piece: ListPiece,
         stream: String?,
         topic: String = "*",
         reason: String? = nil,
         id: String? = nil,
-        skipsResubscribed: Bool = false,
+        skipsResubscribed: Bool? = nil,
         takesDomainRules: Bool = false,
         copiesToStream: Bool = false,
         undo: String? = nil
@@ -136,7 +137,9 @@ extension QuellClient {
         var scope: [(StaticString, String)] = [("allow_erasure", "true")]
         // The reader has also listed every spelling that a row can mean.
         scope.append(("verbatim", "true"))
-        if skipsResubscribed { scope.append(("skip_resubscribed", "true")) }
+        // And it has left out the doubtful rows.
+        scope.append(("strict", "false"))
+        if let skipsResubscribed { scope.append(("skip_resubscribed", "\(skipsResubscribed)")) }
         if takesDomainRules { scope.append(("domain_rules", "true")) }
         if copiesToStream { scope.append(("copy_to_stream", "true")) }
         if let id { scope.append(("id", id)) }
@@ -149,10 +152,12 @@ extension QuellClient {
         if let stream, !isExport || copiesToStream || undo != nil {
             scope += [("stream", stream), ("topic", topic)]
         }
-        var answer = try send(piece.addresses, scope)
-        answer.accept(piece.spellings.lines, try send(piece.spellings, scope))
-        var second: ImportAnswer = try send(piece.objections, scope)
-        second.accept(piece.objectionSpellings.lines, try send(piece.objectionSpellings, scope))
+        let dated: [(StaticString, String)] = scope + [("opt_out_dates", "true")]
+        let main: [(StaticString, String)] = piece.hasOtherDates ? scope : dated
+        var answer = try send(piece.addresses, main)
+        answer.accept(piece.spellings.lines, try send(piece.spellings, main))
+        var second: ImportAnswer = try send(piece.objections, dated)
+        second.accept(piece.objectionSpellings.lines, try send(piece.objectionSpellings, dated))
         answer.add(objections: second)
         answer.add(try send(piece.exported, scope))
         return answer
@@ -164,7 +169,7 @@ extension QuellClient {
     ) throws(ClientError) -> ImportAnswer {
         var answer = ImportAnswer()
         if body.lines.isEmpty { return answer }
-        let json = try ask(request(body, scope))
+        let json = try askImport(request(body, scope))
         guard let accepted = json["accepted"]?.integer, let already = json["already"]?.integer,
             let invalid = json["invalid"]?.integer
         else { throw unexpected("counts") }
@@ -192,6 +197,15 @@ extension QuellClient {
         return answer
     }
 
+    /// The counts of an import, also if they come with 422 because it has rejected rows.
+    private func askImport(_ request: Request) throws(ClientError) -> JSONValue {
+        let answer = try exchange(request)
+        guard answer.status == 200 || answer.status == 422 else {
+            throw refusal(answer, of: request)
+        }
+        return try json(answer)
+    }
+
     private func request(_ body: PieceBody, _ scope: [(StaticString, String)]) -> Request {
         let names = body.hasRefs ? [("ref", "ref")] : [] as [(StaticString, String)]
         var request = Request(.post, "/v1/import", query: scope + names)
@@ -203,7 +217,7 @@ extension QuellClient {
     /// Reads every mark of the tenant, one JSON object a line.
     ///
     /// - Parameters:
-    ///   - allowsStale: export even if the node cannot confirm that it is up to date.
+    ///   - allowsStale: export even if the node was restored, or cannot confirm that it is current.
     ///   - matchesAll: the caller matches domain hashes too; required with domain rules.
     ///   - includesExceptions: also list the topics that recipients have taken back.
     ///   - includesAddresses: add the stored address to each row; needs the scope `addresses`.

@@ -157,6 +157,10 @@ public struct ListPiece: Sendable {
     public internal(set) var rejected: [RejectedRow] = []
     /// Rows that say that the person may be written to; they are not sent.
     public internal(set) var skipped = LeftOut()
+    /// Rows that only a guess would suppress; they are not sent.
+    var doubtfulCount: Int = 0
+    /// A row of `addresses` has a date that is not known to be that of its opt-out.
+    var hasOtherDates: Bool = false
     /// Rows whose date could not be read; the person is sent without it.
     public internal(set) var datesLeftOut = LeftOut()
     /// Rows whose reason could not be read; the person is sent without it.
@@ -196,7 +200,9 @@ public struct ListPiece: Sendable {
     }
 
     /// Rows in all.
-    public var count: Int { peopleCount + rejected.count + skipped.count + repeatedCount }
+    public var count: Int {
+        peopleCount + rejected.count + skipped.count + doubtfulCount + repeatedCount
+    }
 
     /// Hashes of its addresses, in any case: pieces that share one may name the same recipient.
     public var addressHashes: Set<UInt64> {
@@ -266,6 +272,7 @@ extension ListPiece {
         } else if row.isAlternative {
             spellings.append(row, text)
         } else {
+            if row.createdAtMillis != nil, !row.isOptOutDate { hasOtherDates = true }
             addresses.append(row, text)
         }
     }

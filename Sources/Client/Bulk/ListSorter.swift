@@ -88,6 +88,7 @@ public struct ListSorter: ~Copyable {
     /// What was left out of the rows that are held; the first of them take it along.
     private var datesLeftOut: LeftOut = LeftOut()
     private var reasonsLeftOut: LeftOut = LeftOut()
+    private var hasOtherDates: Bool = false
 
     /// Why no more rows are held back; nil while they are.
     public private(set) var obstacle: String?
@@ -107,6 +108,7 @@ public struct ListSorter: ~Copyable {
     /// Takes the plain rows of a piece, each into its bucket; returns the others.
     public mutating func hold(_ piece: ListPiece, buckets: [UInt8]) -> ListPiece {
         guard obstacle == nil else { return piece }
+        if piece.hasOtherDates { hasOtherDates = true }
         let rows = piece.addresses
         var isHeld = [Bool](repeating: false, count: rows.lines.count)
         var next = 0
@@ -153,6 +155,7 @@ public struct ListSorter: ~Copyable {
     /// The next rows, once all are held; nil behind the last.
     public mutating func next() throws(ListFault) -> ListPiece? {
         var piece = ListPiece()
+        piece.hasOtherDates = hasOtherDates
         swap(&piece.datesLeftOut, &datesLeftOut)
         swap(&piece.reasonsLeftOut, &reasonsLeftOut)
         while piece.addresses.lines.count < ListReader.pieceRowsCount {

@@ -35,7 +35,7 @@ public struct ListSummary: Equatable, Sendable {
 
     init(_ reading: ListReading) {
         format = reading.format.map { $0 == .csv ? "CSV" : "JSON" }
-        encoding = reading.encoding.rawValue
+        encoding = reading.namedEncoding ?? reading.encoding.rawValue
         isCompressed = reading.isCompressed
         separator = reading.separator.map { byte in
             switch byte {

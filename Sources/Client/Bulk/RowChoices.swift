@@ -1,6 +1,7 @@
 // What the caller decides about the rows of a list, and the reader's report on them.
 
 internal import Lists
+internal import Suppression
 
 /// Which rows of a list are opt-outs, where Quell cannot tell or should not decide.
 public struct RowChoices: Sendable {
@@ -12,9 +13,10 @@ public struct RowChoices: Sendable {
     package var ignoredColumns: [String] = []
     /// The conditions alone select the opt-outs.
     public var isExclusive: Bool = false
-    /// Refuses the list if a column that is not read, or is read by a guess, could change the
-    /// result.
-    public var isStrict: Bool = false
+    /// A column is doubtful if ignoring it, or its usual reading, could give a wrong result.
+    public var isStrict: Bool = true
+    /// The encoding of text without a byte order mark, as iconv names it; nil is UTF-8.
+    public var encoding: String?
     /// The columns that become `AudienceMember.attributes`.
     package var attributeColumns: [String] = []
     /// The column of each row's stream, or `none`; nil detects it.
@@ -29,10 +31,10 @@ public struct RowChoices: Sendable {
     package var stream: String?
     /// The tenant's essential streams.
     package var essentialStreams: [String] = []
-    /// Rows that are older than a consent will be skipped.
+    /// Rows whose date is earlier than a consent will be skipped, whatever the date means.
     package var skipsResubscribed: Bool = false
-    /// Does not suppress contacts whose state is "never subscribed" or "non-subscribed".
-    public var skipsNeverSubscribed: Bool = false
+    /// Skips or suppresses contacts who have never subscribed; with nil, their rows are doubtful.
+    public var skipsNeverSubscribed: Bool?
     /// A reason such as `GDPR` erases the recipient's data.
     public var allowsErasure: Bool
     /// A row `*@example.com` is a rule for the domain, not an address.
@@ -47,6 +49,14 @@ public struct RowChoices: Sendable {
 
     /// The first condition that is not `COLUMN=VALUE`.
     public var malformed: String? { conditions.first { ListCondition($0) == nil } }
+
+    /// Whether an address such as `*@example.com` is meant for a domain, which it would not block.
+    package static func meansDomain(_ address: String, reason: String?) -> Bool {
+        ListAddress.meansDomain(Array(address.utf8), reason: reason.flatMap { Reason(named: $0) })
+    }
+
+    /// Whether a list can be read in this encoding.
+    package static func isEncoding(_ name: String) -> Bool { ListEncoding.isSupported(name) }
 
     /// The warning for an address that looks like a pattern for a domain; nil for any other.
     public static func wildcardWarning(for address: String) -> String? {
@@ -72,6 +82,10 @@ public struct ListDecisions: Sendable {
     public private(set) var all: [Decision] = []
     /// Sentences for the person who passed the list.
     public private(set) var warnings: [String] = []
+    /// The rows that were left out because only a guess would suppress them.
+    public private(set) var doubtfulCount: Int = 0
+    /// Why an import fails after it has stored the other rows, and the options that decide.
+    public private(set) var doubt: String?
 
     /// Reports nothing.
     public init() {}
@@ -86,5 +100,6 @@ public struct ListDecisions: Sendable {
             )
         }
         warnings = report.warnings
+        (doubtfulCount, doubt) = (report.doubtful.count, report.doubt)
     }
 }

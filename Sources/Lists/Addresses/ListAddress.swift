@@ -1,5 +1,7 @@
 // The address that one cell means, for doors that take a person and no list.
 
+public import Suppression
+
 /// Reads one cell as a list's reader does.
 public enum ListAddress {
     /// Every address that the cell may mean, the likeliest first; none for what is no address.
@@ -11,8 +13,20 @@ public enum ListAddress {
 
     /// What to tell somebody who suppresses an address that looks like a pattern.
     public static let wildcardWarning: String =
-        "an address such as `*@example.com` is one literal mailbox and blocks no domain; for that, "
-        + "use `quell suppress --domain` or `quell import --domain-rules`"
+        "an address with `*` is stored as one literal mailbox, and matches no other address"
+
+    /// Whether the caller must have meant a whole domain, which the address would not block.
+    ///
+    /// A bounce or a complaint of `*@example.com` is about that literal mailbox.
+    public static func meansDomain(_ address: [UInt8], reason: Reason?) -> Bool {
+        domain(ofPattern: address) != nil && reason?.isBounce != true && reason != .complaint
+    }
+
+    /// Whether an address in a cell has a character beyond ASCII; a name beside it does not count.
+    static func isInternational(_ cell: String) -> Bool {
+        cell.split { $0.isWhitespace || "<>,;\"".contains($0) }
+            .contains { $0.contains("@") && !$0.allSatisfy(\.isASCII) }
+    }
 
     /// The domain of `*@example.com` or `%@example.com`; nil for any other address.
     public static func domain(ofPattern address: [UInt8]) -> [UInt8]? {

@@ -239,6 +239,7 @@ struct CSVLayout: Sendable {
         let found: Int = try Self.find(ref, in: names, count: columnsCount)
         guard found != address else { throw .noSuchColumn(names?.listed ?? []) }
         roles[found] = .ref
+        if stateRoles[found].kind == .unfamiliar { stateRoles[found] = StateRole(kind: .ignored) }
     }
 
     /// The column that an option names, by its name or its number from 1.
@@ -258,7 +259,9 @@ struct CSVLayout: Sendable {
                 stateRoles[column] = StateRole(kind: role == .reason ? .stopReason : .ignored)
             } else if replaced.contains(roles[column]) {
                 roles[column] = nil
-            } else if scopes.isExport, roles[column] == .ref {
+            } else if scopes.isExport,
+                [.ref, .overriddenStream, .overriddenReason].contains(roles[column])
+            {
                 stateRoles[column] = StateRole(kind: .ignored)
             }
         }

@@ -15,8 +15,6 @@ struct CSVReader: Sendable {
     private var looksBehind: Bool { people.isAudience && layout.columnsCount == 1 }
     /// The state column for such words, and for words among the addresses of a plain list.
     private var looseWords: Int?
-    /// The list has characters beyond ASCII, all of them UTF-8.
-    private let isUTF8: Bool
     private var cutter: RowCutter
     var people: PeopleReader
     private var cells = RowCells()
@@ -24,9 +22,8 @@ struct CSVReader: Sendable {
     /// All cells are addresses, and no condition names one of the columns.
     private var isEveryCell = false
 
-    init(_ layout: CSVLayout, isUTF8: Bool, _ people: PeopleReader) throws(RowFault) {
+    init(_ layout: CSVLayout, _ people: PeopleReader) throws(RowFault) {
         self.layout = layout
-        self.isUTF8 = isUTF8
         self.people = people
         hasNoOtherRoles = layout.isAddressOnly && !people.states.options.hasSubscribers
         cutter = RowCutter(separator: layout.separator, line: layout.line)
@@ -38,7 +35,7 @@ struct CSVReader: Sendable {
         cells.statesExpiry = cells.isAddressExport && layout.roles.contains(.until)
         self.people.states.scopeNotes = layout.scopes.notes
         self.people.skippedEntries = layout.skippedEntries
-        cells.hasOptOutDate = layout.hasOptOutDate || cells.isAddressExport
+        cells.hasOptOutDate = layout.hasOptOutDate
         try layout.addColumns(to: &self.people.states)
         isEveryCell = layout.isEveryCell && self.people.states.columns.isEmpty
         if people.isAudience, isEveryCell || layout.columnsCount == 1 {
@@ -360,7 +357,6 @@ struct CSVReader: Sendable {
             if cell.contains(0) { throw .nul }
         }
         if cell.isUTF8 { return cells.set(role, cell, hasQuotes: field.hasQuotes) }
-        if role == .address, isUTF8 { throw .notUTF8 }
         cells.set(role, western: cell, hasQuotes: field.hasQuotes)
     }
 }

@@ -10,8 +10,10 @@ internal import Suppression
 
 /// What the caller is told about the columns of streams and topics.
 struct ScopeNotes: Sendable {
-    /// Names such a column that is not read; a strict reader refuses the list.
+    /// Names such a column that is not read; for a strict reader, the caller's stream settles it.
     var doubt: String?
+    /// A later JSON row has both a stream and a topic, as Quell's own do, so it is not settled.
+    var hasLateScope: Bool = false
     var warnings: [String] = []
 }
 

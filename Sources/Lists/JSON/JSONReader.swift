@@ -15,12 +15,12 @@ struct JSONReader: Sendable {
     /// The member of the first address.
     var addressName: String? { row.addressName }
 
-    init(_ shape: JSONShape, _ options: ListOptions, isUTF8: Bool, _ people: PeopleReader) {
+    init(_ shape: JSONShape, _ options: ListOptions, _ people: PeopleReader) {
         lines = shape.isLines ? RowCutter(separator: nil) : nil
         values = JSONCutter(shape)
         hasSubscribers = options.hasSubscribers
         var people = people
-        row = JSONRow(options, isUTF8: isUTF8, &people.states)
+        row = JSONRow(options, &people.states)
         self.people = people
     }
 
@@ -104,9 +104,9 @@ struct JSONReader: Sendable {
             return batch.append(bytes.extracting(place), line: line)
         }
         do throws(RowFault) {
-            let value: JSONValue = try row.value(bytes.extracting(range))
+            let (value, isWestern): (JSONValue, Bool) = try row.value(bytes.extracting(range))
             let nested: [JSONValue]? = people.isAudience ? nil : NestedRecords.rows(of: value)
-            read(nested ?? [value], line, &batch)
+            read(nested ?? [value], isWestern: isWestern, line, &batch)
         } catch {
             guard case .json(.tooLarge) = error else { return batch.refuse(error, line: line) }
             readOversized(bytes.extracting(range), error, line, &batch)
@@ -123,15 +123,20 @@ struct JSONReader: Sendable {
         guard !people.isAudience, let rows = NestedRecords.rows(beforeHistoryIn: bytes) else {
             return batch.refuse(fault, line: line)
         }
-        read(rows, line, &batch)
+        read(rows, isWestern: false, line, &batch)
     }
 
-    private mutating func read(_ rows: [JSONValue], _ line: Int, _ batch: inout ListBatch) {
+    private mutating func read(
+        _ rows: [JSONValue],
+        isWestern: Bool,
+        _ line: Int,
+        _ batch: inout ListBatch
+    ) {
         if rows.isEmpty { batch.skipped.add(line: line) }
         var fault: RowFault?
         for value in rows {
             do {
-                let cells = try row.read(value, &people.states)
+                let cells = try row.read(value, isWestern: isWestern, &people.states)
                 try people.read(cells, line: line, into: &batch)
             } catch { fault = error }
         }

@@ -38,8 +38,6 @@ struct JSONRow: Sendable {
     private let ref: String?
     /// The members of attributes.
     private let attributeColumns: [String]
-    /// The list has characters beyond ASCII, all of them UTF-8.
-    private let isUTF8: Bool
     private var cells = RowCells()
     private var picks: [CellRole: Pick] = [:]
     private var strangers: [String] = []
@@ -56,12 +54,11 @@ struct JSONRow: Sendable {
     /// The first such row decides, because one request to a node cannot mix both kinds of row.
     private(set) var hasScopes: Bool?
 
-    init(_ options: ListOptions, isUTF8: Bool, _ states: inout ListStates) {
+    init(_ options: ListOptions, _ states: inout ListStates) {
         column = options.column
         ref = options.ref
         attributeColumns = options.attributeColumns
         stateMembers = JSONStates(&states)
-        self.isUTF8 = isUTF8
     }
 
     /// Where the address lies in a row that is plainly `{"address":"..."}`; nil for every other.
@@ -83,12 +80,14 @@ struct JSONRow: Sendable {
         return start..<at
     }
 
-    /// Reads the cells of a row.
+    /// Reads the cells of a row; `isWestern` says that its bytes were not UTF-8.
     mutating func read(
         _ row: JSONValue,
+        isWestern: Bool,
         _ states: inout ListStates
     ) throws(RowFault) -> RowCells {
         cells.removeAll()
+        cells.isWestern = isWestern
         switch states.options.ignoredColumns.isEmpty ? row : Self.withoutIgnored(row, &states) {
         case .string(let text): cells.set(.address, text.utf8.span)
         case .object(let members):
@@ -145,21 +144,22 @@ struct JSONRow: Sendable {
         return found
     }
 
-    /// The row as a tree.
+    /// The row as a tree, and whether it was read as Windows-1252.
     ///
     /// Many programs write line ends and tabs into strings as they are: those count as blanks.
-    func value(_ bytes: Span<UInt8>) throws(RowFault) -> JSONValue {
+    func value(_ bytes: Span<UInt8>) throws(RowFault) -> (JSONValue, isWestern: Bool) {
         do throws(JSONError) {
-            return try JSONValue(parsing: bytes, limits: Self.limits)
+            return (try JSONValue(parsing: bytes, limits: Self.limits), false)
         } catch {
             var clean: [UInt8] = []
-            let isWestern = !isUTF8 && !bytes.isUTF8
-            for at in bytes.indices {
+            let isWestern = !bytes.isUTF8
+            // Concatenated files have byte order marks inside.
+            for at in bytes.indices.dropFirst(bytes.begins(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0) {
                 let byte = bytes[at] > 0 && bytes[at] < 0x20 ? 0x20 : bytes[at]
                 if isWestern { WesternText.append(byte, to: &clean) } else { clean.append(byte) }
             }
             do throws(JSONError) {
-                return try JSONValue(parsing: clean.span, limits: Self.limits)
+                return (try JSONValue(parsing: clean.span, limits: Self.limits), isWestern)
             } catch {
                 throw .json(error)
             }
@@ -221,6 +221,7 @@ struct JSONRow: Sendable {
                 members.contains(where: { $0.name == "stream" })
             {
                 states.scopeNotes.doubt = options.unreadScopes(["stream"])
+                states.scopeNotes.hasLateScope = members.contains { $0.name == "topic" }
             }
             return
         }

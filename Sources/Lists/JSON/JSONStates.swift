@@ -90,6 +90,10 @@ struct JSONStates: Sendable {
         }
         var role: StateRole = Self.role(name, place)
         role.isAttribute = states.options.attributeColumns.contains { CSVLayout.isSame($0, path) }
+        if role.kind == .unfamiliar, states.options.ref.map({ CSVLayout.isSame($0, name) }) == true
+        {
+            role = StateRole(kind: .ignored)
+        }
         let column: Int? = chosen ?? states.add(path, role: role)
         columns[path] = .some(column)
         return column

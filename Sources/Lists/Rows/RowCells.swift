@@ -72,6 +72,16 @@ struct RowCells: Sendable {
     var isVerbatim: Bool = false
     /// The row has the JSON member `"latest_is_import":true`.
     var isLatestImport: Bool = false
+    /// Some of the row's addresses may come from bytes that are not UTF-8.
+    var isWestern: Bool = false
+
+    /// Whether an address depends on the guess that the text is Windows-1252.
+    var hasGuessedAddress: Bool {
+        isWestern
+            && ([self[.address]] + otherAddresses).contains {
+                ListAddress.isInternational(String(decoding: text[$0], as: UTF8.self))
+            }
+    }
 
     /// Where the text of a cell lies; empty for a cell that is not there.
     subscript(_ role: CellRole) -> Range<Int> { places[role.rawValue] }
@@ -97,6 +107,7 @@ struct RowCells: Sendable {
     mutating func removeAll() {
         isVerbatim = false
         isLatestImport = false
+        isWestern = false
         attributes = nil
         text.removeAll(keepingCapacity: true)
         places = InlineArray(repeating: 0..<0)
@@ -114,6 +125,7 @@ struct RowCells: Sendable {
 
     /// Sets a cell whose bytes are Windows-1252.
     mutating func set(_ role: CellRole, western bytes: Span<UInt8>, hasQuotes: Bool) {
+        if role == .address || role == .otherAddress { isWestern = true }
         let decoded = Self.decoded(western: bytes)
         set(role, decoded.span, hasQuotes: hasQuotes)
     }
@@ -191,7 +203,7 @@ struct PeopleReader: Sendable {
     var states: ListStates
     /// The list says that it has further pages.
     var hasMorePages: Bool = false
-    /// The line of the row that made the list ambiguous; that row is not read.
+    /// The line of the row that made an audience ambiguous; that row is not read.
     private(set) var ambiguousLine: Int?
     /// Rows for the warnings of `report`.
     private(set) var erasuresLeftOut = ListTally()
@@ -239,7 +251,7 @@ struct PeopleReader: Sendable {
                 AddressCell.read(text.extracting(cells[.address]), into: &found)
                 hasPerson = !found.isEmpty
             }
-            if !isNamedExport, hasPerson { _ = states.judge(cells, line: line) }
+            if !isNamedExport, hasPerson { _ = states.judge(cells, line: line, isObserved: true) }
             return
         }
         let address = text.extracting(cells[.address])
@@ -250,6 +262,7 @@ struct PeopleReader: Sendable {
             AddressCell.read(address, into: &found)
             if found.isEmpty {
                 person = try exported(cells, into: &batch)
+                if person == nil, cells.hasGuessedAddress { throw .notUTF8 }
                 if person == nil { throw address.isEmpty ? .noAddress : .notAddress }
             } else {
                 // Quell's own export spells each address exactly, so no other mailbox is meant.
@@ -264,8 +277,12 @@ struct PeopleReader: Sendable {
         let exception: Reason? = cells.exception
         let isJudged: Bool = person == nil && exception == nil
         let state = isJudged ? states.judge(cells, line: line) : RowState(isOptOut: !isAudience)
-        if states.isAmbiguous { return ambiguousLine = ambiguousLine ?? line }
+        if isAudience, states.isAmbiguous { return ambiguousLine = ambiguousLine ?? line }
+        if state.isDoubtful { return batch.doubtfulCount += 1 }
         guard state.isOptOut || isAudience else { return batch.skipped.add(line: line) }
+        // The row is rejected once its people are in the batch.
+        var fault: RowFault? = cells.hasGuessedAddress ? .notUTF8 : nil
+        if let fault, isAudience, !states.options.takesAll { throw fault }
         var reason = exception ?? reason(cells, line, &batch, otherwise: state.reason)
         let mayExpire: Bool = reason?.mayExpire == true
         if person == nil, !cells.isAddressExport { reason = states.lasting(reason) }
@@ -287,7 +304,13 @@ struct PeopleReader: Sendable {
                 date = 0..<0
                 signUpDates.add(line: line)
             }
-            if !isPlain, found.contains(where: \.isWildcard) { wildcards.add(line: line) }
+            if !isPlain, found.contains(where: \.isWildcard) {
+                if !cells.isVerbatim, removesDomains(for: reason) {
+                    fault = .wildcard
+                } else {
+                    wildcards.add(line: line)
+                }
+            }
         }
         let createdAt = time(createdAt, text.extracting(date), line, &batch)
         var until = time(until, text.extracting(cells[.until]), line, &batch)
@@ -314,7 +337,10 @@ struct PeopleReader: Sendable {
         }
         var attributes: Range<Int>?
         if let place = cells.attributes { attributes = batch.append(text.extracting(place)) }
-        let isStopped = isAudience && state.isOptOut
+        let isStopped = isAudience && (state.isOptOut || fault != nil)
+        let isOptOutDate: Bool =
+            createdAt != nil && isJudged && cells.hasOptOutDate
+            && states.isOptOutDate(date, in: cells)
         var second: SecondRecord?
         if isJudged, !isAudience, !cells.states.isEmpty {
             second = secondRecord(cells, beside: reason, line, &batch)
@@ -327,6 +353,7 @@ struct PeopleReader: Sendable {
                     isAlternative: isAlternative,
                     reason: reason,
                     createdAtMillis: createdAt,
+                    isOptOutDate: isOptOutDate,
                     untilMillis: until,
                     person: person,
                     ref: ref,
@@ -344,14 +371,36 @@ struct PeopleReader: Sendable {
                     isObjection: true,
                     reason: second.reason,
                     createdAtMillis: second.createdAtMillis,
+                    isOptOutDate: true,
                     ref: ref,
                     scope: second.scope
                 )
             )
         }
-        if isPlain { return append(batch.append(address)) }
-        if person != nil { return append(0..<0) }
-        for one in found { append(batch.append(one.bytes.span), isAlternative: one.isAlternative) }
+        if isPlain {
+            append(batch.append(address))
+        } else if person != nil {
+            append(0..<0)
+        } else {
+            for one in found {
+                append(batch.append(one.bytes.span), isAlternative: one.isAlternative)
+            }
+        }
+        if let fault { throw fault }
+    }
+
+    /// Removes each `*@example.com` that is meant for its domain, with its other spellings.
+    ///
+    /// - Returns: whether there was one.
+    private mutating func removesDomains(for reason: Reason?) -> Bool {
+        guard !states.options.takesDomainRules else { return false }
+        let (count, stored): (Int, Reason?) = (found.count, reason ?? states.options.reason)
+        var isRemoved: Bool = false
+        found = found.filter { (one: FoundAddress) -> Bool in
+            if !one.isAlternative { isRemoved = ListAddress.meansDomain(one.bytes, reason: stored) }
+            return !isRemoved
+        }
+        return found.count < count
     }
 
     private typealias SecondRecord = (

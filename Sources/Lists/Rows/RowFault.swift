@@ -10,7 +10,7 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
     case empty
     /// It is no list.
     case foreign(ForeignFile)
-    /// iconv does not know the encoding with this name.
+    /// Quell cannot read the encoding with this name.
     case unknownEncoding(String)
     /// No column holds addresses; with the names of some of them.
     case noAddressColumn([String])
@@ -41,8 +41,10 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
     case openQuote
     /// Longer than `ListLimits.rowBytes`.
     case lineTooLong
-    /// An address in another encoding than the rest.
+    /// An address that is not UTF-8; an import has stored its reading as Windows-1252.
     case notUTF8
+    /// `*@example.com`, where domain rules were not asked for.
+    case wildcard
     /// A NUL byte in an address.
     case nul
     /// A row that is not JSON, or JSON beyond its bounds.
@@ -62,7 +64,7 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
         case .empty: "the list is empty"
         case .foreign(let file): file.advice
         case .unknownEncoding(let name):
-            "the encoding \(name) is not in `iconv --list`; save the file as CSV UTF-8"
+            "the encoding `\(name)` is not supported; correct its name, or save the file as UTF-8"
         case .noAddressColumn(let names):
             "no column holds e-mail addresses\(Self.listed(names)); name it with "
                 + "--column NAME (`column` over HTTP)"
@@ -84,7 +86,12 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
             "text after a closing quote; double the quotes inside a quoted field"
         case .openQuote: "a quoted field is not closed; add the quote that is missing"
         case .lineTooLong: "longer than \(ListLimits.rowBytes) bytes; leave out other columns"
-        case .notUTF8: "an address that is not UTF-8, as others are; save the list as UTF-8"
+        case .notUTF8:
+            "the address is not UTF-8; save the file as CSV UTF-8, or name its encoding with "
+                + "--encoding NAME (`charset` over HTTP)"
+        case .wildcard:
+            "a wildcard blocks no domain; pass --domain-rules (`domain_rules=true` over HTTP) to "
+                + "store it as a domain rule"
         case .nul: "a NUL byte in the address; save the list as UTF-8 text"
         case .incompleteException:
             "an exception needs the columns `overrides_stream` and `overrides_reason`; restore them"
@@ -95,6 +102,11 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
         case .json(let error): "not JSON: \(error)"
         case .notObject: "not a JSON object; write {\"address\":\"...\"}"
         }
+    }
+
+    /// Whether a row with this fault names somebody whose opt-out may now be missing.
+    public var mayLoseOptOut: Bool {
+        [.notUTF8, .wildcard, .incompleteException, .lineTooLong].contains(self)
     }
 
     private static func listed(_ names: [String]) -> String {

@@ -47,7 +47,7 @@ struct RowReader: Sendable {
         _ reading: inout ListReading,
         _ start: inout Int
     ) throws(RowFault) {
-        let isUTF8 = Self.isUTF8(sample, isWhole: isWhole, &reading)
+        if Self.isWestern(sample, isWhole: isWhole) { reading.encoding = .windows1252 }
         try Self.checkIgnored(options)
         let people = PeopleReader(options)
         if options.format == .json || Self.isJSON(sample) {
@@ -55,22 +55,26 @@ struct RowReader: Sendable {
             if trimmed(sample, 0..<sample.count).isEmpty { throw .empty }
             let shape = try JSONShape(sample)
             isWrapped = shape.depth > 0
-            json = JSONReader(shape, options, isUTF8: isUTF8, people)
+            json = JSONReader(shape, options, people)
             start = 0
         } else {
             reading.format = .csv
             let layout = try CSVLayout(sample, isWhole: isWhole, options, reading: &reading)
-            csv = try CSVReader(layout, isUTF8: isUTF8, people)
+            csv = try CSVReader(layout, people)
             start = layout.start
         }
         observe(sample, from: start, isWhole: isWhole, &reading)
         if options.isSurvey {
             csv?.people.isObserving = true
             json?.people.isObserving = true
-        } else if options.isStrict || self.people?.states.needsSurvey == true {
-            // No row comes out of a list whose first rows are ambiguous already.
-            let scout = scout(sample, from: start, isWhole: isWhole)
-            if let question = scout.people?.states.question(isWhole: isWhole) { throw question }
+        } else if options.foresight == nil, var states = self.people?.states {
+            if states.needsSurvey || states.isChosen || options.isStrict && options.isAudience {
+                states = scout(sample, from: start, isWhole: isWhole).people?.states ?? states
+                let foresight: ListForesight = states.foresight(isWhole: isWhole)
+                csv?.people.states.foresight = foresight
+                json?.people.states.foresight = foresight
+            }
+            if let refusal = states.refusal(isWhole: isWhole) { throw refusal }
         }
     }
 
@@ -195,13 +199,8 @@ struct RowReader: Sendable {
             : [UInt8(ascii: "{"), UInt8(ascii: "["), UInt8(ascii: "]")].contains(next)
     }
 
-    /// Whether the sample has characters beyond ASCII that are UTF-8; if it has others, the list
-    /// is Windows-1252.
-    private static func isUTF8(
-        _ sample: Span<UInt8>,
-        isWhole: Bool,
-        _ reading: inout ListReading
-    ) -> Bool {
+    /// Whether most of the sample's characters beyond ASCII are no UTF-8; only reports show it.
+    private static func isWestern(_ sample: Span<UInt8>, isWhole: Bool) -> Bool {
         var good = 0
         var bad = 0
         // The last character may be cut.
@@ -212,7 +211,6 @@ struct RowReader: Sendable {
             if step > 1 { good += 1 } else if step < 1 { bad += 1 }
             at += max(step, 1)
         }
-        if bad > good { reading.encoding = .windows1252 }
-        return good > 0 && good >= bad
+        return bad > good
     }
 }

@@ -22,6 +22,13 @@ struct CellState: Equatable, Sendable {
         case reply
     }
 
+    /// What a cell of the column `channel` names.
+    enum Channel: Sendable {
+        case emailOrUnknown, other
+        /// `phone` may be the channel that was stopped, or the way in which that was asked for.
+        case unclear
+    }
+
     private(set) var verdict: Verdict = .nothing
     private(set) var form: Form = .empty
     private(set) var reason: Reason?
@@ -33,6 +40,11 @@ struct CellState: Equatable, Sendable {
     private(set) var listedBlock: Reason?
     /// A state column says "never subscribed"; under `reason`, those words explain an opt-out.
     private(set) var isNeverSubscribed: Bool = false
+    /// A state column says "not subscribed".
+    private(set) var isNotSubscribed: Bool = false
+    /// A spreadsheet's `#REF!` or `#NAME?`.
+    private(set) var isFormulaError: Bool = false
+    private(set) var channel: Channel = .emailOrUnknown
 
     /// The cell is text that no table knows, which a column of dates or reasons takes for a stop.
     var isUnrecognized: Bool { form == .text || form == .code }
@@ -53,6 +65,8 @@ struct CellState: Equatable, Sendable {
             restrict(to: kind, cell)
             if verdict == .stop { reason = reason ?? reasonIfYes }
         }
+        isFormulaError =
+            cell.begins(with: [UInt8(ascii: "#")]) && "!?".utf8.contains(cell[cell.count - 1])
     }
 
     /// A date stops mail even if its day and month cannot be told apart.
@@ -106,6 +120,9 @@ struct CellState: Equatable, Sendable {
             let isReply: Bool = found != nil && MailAnswer.reason(cell) != nil
             (verdict, form) = (.stop, isAnswer ? .answer : isReply ? .reply : .stopWord)
             reason = found
+            isNotSubscribed =
+                found == nil && [.status, .region, .allowsIfYes].contains(kind)
+                && CellWord.letters(cell) == "notsubscribed"
         case .unknown:
             let isCode: Bool = (1...2).contains(CellWord.letters(cell).count)
             (verdict, form) = (.unknown, isAnswer ? .answer : isCode ? .code : .text)
@@ -123,8 +140,13 @@ struct CellState: Equatable, Sendable {
     }
 
     /// Keeps a "never subscribed" cell from suppressing its row; the other cells still can.
-    mutating func skipNeverSubscribed() {
-        if isNeverSubscribed { verdict = .allow }
+    mutating func skipNeverSubscribed() { verdict = .allow }
+
+    /// Reads a cell of the column `channel`.
+    mutating func readChannel(_ cell: Span<UInt8>) {
+        guard StateRole.isAside(cell.string) else { return }
+        let isMessage: Bool = ["sms", "mms", "push", "whatsapp"].contains(CellWord.letters(cell))
+        channel = isMessage ? .other : .unclear
     }
 
     /// Takes back what a column of this kind cannot say.

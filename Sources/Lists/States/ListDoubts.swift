@@ -1,7 +1,9 @@
 // Finds the columns whose values Quell cannot read without a guess.
 //
-//     ambiguous    a guess would often be wrong     the list is refused
-//     doubtful     the usual reading may be wrong   a warning, or a refusal if the reader is strict
+//     ambiguous    a guess would often be wrong     the caller must choose
+//     doubtful     the usual reading may be wrong   the same; without `strict`, a warning
+
+internal import Suppression
 
 extension ListStates {
     /// Whether the rows so far cannot be read without a guess.
@@ -81,8 +83,20 @@ extension ListStates {
         case .related
         where seen.hasAllowWord && silentCount > 0 && !options.isAudience && !isChosen:
             return true
-        default: return seen.hasOpenValue && differs(column) || hasIgnoredOptOut(column: column)
+        default:
+            return seen.hasOpenValue && differs(column) && !isOutweighed(column)
+                || hasIgnoredOptOut(column: column)
         }
+    }
+
+    /// Whether a service's fixed column says nothing beside the subscription that each row shows.
+    private func isOutweighed(_ column: Int) -> Bool {
+        func letters(_ at: Int) -> String { CellWord.letters(columns[at].name.utf8.span) }
+        guard !columns[column].findings.hasUndecided, !isChosen else { return false }
+        // Salesforce's `Status` is a sales stage.
+        return letters(column) == "doubleoptin"
+            || letters(column) == "status"
+                && active.contains { letters($0) == "hasoptedoutofemail" }
     }
 
     /// Whether a row was not taken for an opt-out although this column suggests that it is one.
@@ -98,7 +112,12 @@ extension ListStates {
     var possibleBlockColumn: Int? {
         guard !isFullyChosen, let found = active.first(where: mayDescribeBlocks) else { return nil }
         let showsSubscribers: Bool = active.contains {
-            columns[$0].role.isClear && columns[$0].findings.hasAllow
+            let role: StateRole = columns[$0].role
+            // In a block list, an active row would have the date of its unsubscribe.
+            let lacksDate: Bool =
+                role.kind == .stopDate && role.reasonOfStop == .unsubscribe && hasEmptyCell($0)
+                && !columns[found].role.isBareActive && !columns[found].findings.hasStop
+            return role.isClear && columns[$0].findings.hasAllow || lacksDate
         }
         return showsSubscribers ? nil : found
     }
@@ -116,7 +135,8 @@ extension ListStates {
         // The option `contacts` confirms the usual reading; so does a condition for inactive rows.
         if options.hasSubscribers, columns[column].wanted.isEmpty { return false }
         if !columns[column].wanted.isEmpty, !columns[column].selectsAllowing { return false }
-        return options.isAudience || values.contains { $0.suppressedCount + $0.skippedCount > 0 }
+        return options.isAudience
+            || values.contains { $0.suppressedCount + $0.skippedCount + $0.doubtfulCount > 0 }
     }
 
     /// Whether Quell cannot tell which values of a column are opt-outs.

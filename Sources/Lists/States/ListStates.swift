@@ -5,9 +5,9 @@
 //     else                             the row is an opt-out, as in a plain list of addresses
 //
 // The decision depends on the row alone. The counts of earlier rows only tell whether the list is
-// ambiguous, in which case reading stops until the caller passes `all` or a condition. With
-// exclusive conditions, a row is an opt-out exactly if one of them matches. In a list of contacts,
-// a row without a state makes the list ambiguous.
+// ambiguous, in which case an import leaves out the doubtful rows (DoubtfulRows.swift), and an
+// audience is refused. With exclusive conditions, a row is an opt-out exactly if one of them
+// matches. In a list of contacts, a row without a state makes the list ambiguous.
 
 internal import Suppression
 
@@ -18,6 +18,8 @@ struct RowState {
     var reason: Reason?
     /// The row describes a contact, so a general date in it may be that of the sign-up.
     var isContact: Bool = false
+    /// Only a guess would make the row an opt-out, so it is neither stored nor skipped.
+    var isDoubtful: Bool = false
 }
 
 /// The state columns of one list.
@@ -25,7 +27,7 @@ struct ListStates: Sendable {
     struct Cell: Sendable {
         let column: Int
         let value: Int
-        let state: CellState
+        var state: CellState
         /// Where the cell is in the row's text.
         let place: Range<Int>
     }
@@ -59,10 +61,14 @@ struct ListStates: Sendable {
     private var hasPeople: Bool = false
     /// The cells of the row that was judged last.
     private(set) var cells: [Cell] = []
+    /// Nil while rows are only looked at.
+    var foresight: ListForesight?
+    var doubtful: DoubtfulRows = DoubtfulRows()
 
     init(_ options: ListOptions) {
         self.options = options
         unseenIgnored = options.ignoredColumns
+        foresight = options.foresight
     }
 
     /// The caller has said which rows are opt-outs.
@@ -76,7 +82,8 @@ struct ListStates: Sendable {
     /// A strict reader keeps watching an unfamiliar column that may turn out to hold a state.
     func reads(_ column: Int) -> Bool {
         if !isSettled || columns[column].role.kind != .unfamiliar { return true }
-        return options.isStrict && !isFullyChosen
+        let isClear: Bool = foresight?.isWhole == true && foresight?.question == nil
+        return options.isStrict && !isFullyChosen && !isClear
             && (!columns[column].hasText || columns[column].hasAllowingText)
     }
 
@@ -114,14 +121,18 @@ struct ListStates: Sendable {
         var column: StateColumn = StateColumn(name: name, field: field, role: role)
         column.wanted = wanted.map { $0.lowercased() }
         column.isPresent = isPresent
-        column.skipsNeverSubscribed = options.skipsNeverSubscribed
+        column.skipsNeverSubscribed = options.skipsNeverSubscribed == true
+        column.role.isChannel =
+            role.isChannel && wanted.isEmpty && !options.isAudience && !isFullyChosen
         if options.isAudience, role.isActivity { column.role.optOutSign = nil }
         if !options.isAudience {
             column.role.reasonOfStop = role.reason(ofStopIn: name)
             column.role.isAboutDelivery = StateRole.isAboutDelivery(name)
             column.role.isDateWithoutCause = role.kind == .stopDate && StateRole.omitsCause(name)
         }
-        if role.kind == .ignored || role.kind == .unfamiliar {
+        if column.role.isChannel {
+            column.role.kind = .hint
+        } else if role.kind == .ignored || role.kind == .unfamiliar {
             if !wanted.isEmpty {
                 column.role.kind = role.kindIfAnswers ?? .related
             } else if role.kind == .ignored || columns.count >= ListLimits.unfamiliarColumns {
@@ -179,11 +190,15 @@ struct ListStates: Sendable {
         return isSuppressed
     }
 
-    /// Decides a row, and counts it.
-    mutating func judge(_ row: RowCells, line: Int) -> RowState {
+    /// Decides a row, and counts it; a row that `isObserved` is never doubtful.
+    mutating func judge(_ row: RowCells, line: Int, isObserved: Bool = false) -> RowState {
         hasPeople = true
         rowsCount += 1
         readCells(row)
+        if let channel = cells.first(where: { $0.state.channel == .other }) {
+            tally(channel, isOptOut: false)
+            return RowState()
+        }
         var stop: Cell?
         var allow: Cell?
         var result: RowState = RowState()
@@ -224,7 +239,27 @@ struct ListStates: Sendable {
             withoutState.add(line: line)
         }
         tally(cause, isOptOut: result.isOptOut)
+        if result.isOptOut, !isObserved, !options.isAudience, withholds(line: line) {
+            result.isDoubtful = true
+            guard let cause else {
+                unmarked.suppressed -= 1
+                return result
+            }
+            columns[cause.column].values[cause.value].suppressedCount -= 1
+            columns[cause.column].values[cause.value].doubtfulCount += 1
+        }
         return result
+    }
+
+    /// Whether `date` is in the only column that dates an opt-out in the row that was judged last.
+    func isOptOutDate(_ date: Range<Int>, in row: RowCells) -> Bool {
+        var found: Range<Int>?
+        for cell in cells where columns[cell.column].role.kind == .stopDate {
+            if columns[cell.column].role.isAboutDelivery { continue }
+            if found != nil { return false }
+            found = cell.place
+        }
+        return found.map { row.text[$0] == row.text[date] } ?? false
     }
 
     /// Whether a condition or a recognized value has decided the current row.
@@ -243,7 +278,7 @@ struct ListStates: Sendable {
     }
 
     /// The first cell of the current row that a condition names.
-    private var match: Cell? { cells.first { columns[$0.column].values[$0.value].isMatch } }
+    var match: Cell? { cells.first { columns[$0.column].values[$0.value].isMatch } }
 
     /// Records what was left unread in a row that no column stops and no condition selects.
     private mutating func noteOpenRow(isOptOut: Bool) {
@@ -271,14 +306,19 @@ struct ListStates: Sendable {
             }
             let value: Int = columns[column].count(text)
             let state: CellState = columns[column].values[value].state
-            cells.append(Cell(column: column, value: value, state: state, place: place))
+            var cell: Cell = Cell(column: column, value: value, state: state, place: place)
+            if state.isNotSubscribed, options.skipsNeverSubscribed == true, isNeverSubscribed(cell)
+            {
+                cell.state.skipNeverSubscribed()
+            }
+            cells.append(cell)
         }
     }
 
     /// A condition adds to the values that Quell knows to stop mail.
     ///
     /// In an import, it replaces the assumption that any text in a reason column is an opt-out.
-    private func stops(_ cell: Cell) -> Bool {
+    func stops(_ cell: Cell) -> Bool {
         guard cell.state.verdict == .stop else { return false }
         if columns[cell.column].wanted.isEmpty { return true }
         if columns[cell.column].values[cell.value].isMatch { return true }

@@ -19,6 +19,7 @@ struct StateColumn: Sendable {
         /// Rows that this value decided.
         var suppressedCount: Int = 0
         var skippedCount: Int = 0
+        var doubtfulCount: Int = 0
 
         /// A stop word such as `cancelled` or `not subscribed`, which only describes a contact.
         var endsSubscription: Bool {
@@ -156,7 +157,8 @@ struct StateColumn: Sendable {
 
     private mutating func add(_ cell: Span<UInt8>) -> Int {
         var state: CellState = CellState(cell, role.kind, reasonIfYes: role.reasonIfYes)
-        if skipsNeverSubscribed { state.skipNeverSubscribed() }
+        if skipsNeverSubscribed, state.isNeverSubscribed { state.skipNeverSubscribed() }
+        if role.isChannel { state.readChannel(cell) }
         let isMatch: Bool = matches(cell, state)
         let isSign: Bool = isOptOutSign(cell, state)
         func value(_ bytes: [UInt8]?, _ label: String) -> Value {

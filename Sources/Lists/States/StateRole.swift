@@ -61,6 +61,8 @@ struct StateRole: Equatable, Sendable {
     var optOutSign: OptOutSign?
     /// `active` or `enabled`: a contact who gets mail or, in a block list, a block in effect.
     var isBareActive: Bool = false
+    /// The column `channel`, which says whether a row is about email.
+    var isChannel: Bool = false
     /// The sign only denies an activity, as in `no_email_opens`.
     var isActivity: Bool = false
     /// The caller passes the column to the rules, which know its other values.
@@ -100,6 +102,9 @@ struct StateRole: Equatable, Sendable {
     /// The role of any name.
     static func named(_ name: String) -> StateRole {
         if let role = listed(name) { return role }
+        if CellWord.letters(name.utf8.span) == "channel" {
+            return StateRole(kind: .unfamiliar, isChannel: true)
+        }
         let words: NameWords = NameWords(name)
         var role: StateRole = words.role
         guard [.related, .unfamiliar, .ignored].contains(role.kind), !words.isAside else {
@@ -125,6 +130,7 @@ struct StateRole: Equatable, Sendable {
         let isState: Bool = role.kind != .unfamiliar && role.kind != .ignored
         if isState, !words.hasUnknown { return listed(joined) ?? role }
         var own: StateRole = named(name)
+        own.isChannel = false
         // `"opt_outs":{"weekly":true}`
         if own.kind == .unfamiliar || own.kind == .related, words.optOutSign(in: joined) != nil {
             own.optOutSign = own.optOutSign ?? .yes
@@ -166,7 +172,9 @@ struct StateRole: Equatable, Sendable {
     /// Names that sound clearer than they are, and names that need no warning.
     private static let exceptions: WordTable<Kind> = WordTable([
         // Substack: whether the reader pays.
-        "active subscription": .status,
+        "active subscription": .ignored,
+        "bounce count": .ignored,
+        "login blocked": .ignored,
         // Often the result of an address verification.
         "email status": .status,
         "active": .allowsIfYes,

@@ -6,6 +6,14 @@
 
 internal import Charsets
 
+extension ListEncoding {
+    /// Whether iconv knows an encoding, and it has no shift states, which a piece's end would lose.
+    public static func isSupported(_ name: String) -> Bool {
+        let letters: String = name.lowercased().filter { $0.isLetter || $0.isNumber }
+        return !letters.contains("2022") && !letters.contains("utf7") && CharsetDecoder(name) != nil
+    }
+}
+
 /// Turns bytes into text, in pieces of any size.
 struct ListText: Sendable {
     private var gunzip: Gunzip?
@@ -17,6 +25,13 @@ struct ListText: Sendable {
     private var isOpen = false
     private var unpacked: [UInt8] = []
     private(set) var encoding = ListEncoding.utf8
+    /// The caller's encoding, unless the first bytes name one themselves.
+    private(set) var namedEncoding: String?
+
+    init(encoding: String? = nil) {
+        let isUTF8: Bool = ["utf-8", "utf8", "us-ascii"].contains(encoding?.lowercased() ?? "")
+        namedEncoding = isUTF8 ? nil : encoding
+    }
 
     /// The bytes themselves are the text from here on.
     var isPassing: Bool { isOpen && gunzip == nil && decoder == nil }
@@ -99,9 +114,10 @@ struct ListText: Sendable {
         let opening = try ListOpening(sample)
         encoding = opening.encoding
         isOpen = true
-        if encoding != .utf8 {
-            decoder = CharsetDecoder(encoding.rawValue)
-            if decoder == nil { throw .unknownEncoding(encoding.rawValue) }
+        if encoding != .utf8 || opening.markBytes > 0 { namedEncoding = nil }
+        if let name = encoding == .utf8 ? namedEncoding : encoding.rawValue {
+            guard ListEncoding.isSupported(name) else { throw .unknownEncoding(name) }
+            decoder = CharsetDecoder(name)
         }
         try decode(first.span.extracting(opening.markBytes..<first.count), into: &text)
     }

@@ -21,9 +21,10 @@ struct Check: ParsableCommand {
             is checked. Send only to may-send.txt. If rules deny or postpone messages, \
             by-rule.csv has the rule and the reason for each.
 
-            A recipient whom the list itself shows as opted out is denied. If Quell cannot tell \
-            which value of a column means opt-out, it exits with code 64; pass --where, --only or \
-            --all. With --strict, a pipe is read to its end first, and judged as a file is.
+            A recipient whom the list itself shows as opted out is denied. If a column is \
+            doubtful, the command allows nobody, exits with code 64 and names the flag that \
+            decides. Where a frequency cap would count the mail, --file needs --message, \
+            --preview or --no-preview.
 
             Without --topic, the check covers the whole stream; with --stream '*', it covers all \
             mail. A recipient who opted out of any part of that mail is denied.
@@ -31,7 +32,7 @@ struct Check: ParsableCommand {
             EXAMPLE
               quell check ada@example.com --stream marketing --topic news
               quell check - --stream marketing < addresses.txt
-              quell check --file audience.csv --stream marketing --strict --into split
+              quell check --file audience.csv --stream marketing --into split
             """
     )
 
@@ -87,9 +88,10 @@ struct Check: ParsableCommand {
         guard file != nil || !rows.all && rows.conditions.isEmpty else {
             throw ValidationError("--all and --where require --file.")
         }
-        guard file != nil || !rows.strict && rows.only.isEmpty else {
-            throw ValidationError("--only and --strict require --file.")
+        guard file != nil || rows.strict && rows.only.isEmpty && rows.encoding == nil else {
+            throw ValidationError("--only, --no-strict and --encoding require --file.")
         }
+        try rows.requireText(file)
         guard file != nil || rows.ignoreColumn.isEmpty else {
             throw ValidationError("--ignore-column requires --file.")
         }

@@ -78,6 +78,13 @@ struct Suppress: ParsableCommand {
         var unsignedCount = 0
         for address in all {
             let done: Suppressed
+            if !address.isDomain, RowChoices.meansDomain(address.text, reason: reason) {
+                let why: String =
+                    "\(address.name): a wildcard blocks no domain; use --domain DOMAIN"
+                guard all.count > 1 else { throw Failure(.usage, why) }
+                refused.append(why)
+                continue
+            }
             do throws(Failure) {
                 done = try doors.call { client throws(ClientError) in
                     try client.suppress(

@@ -20,13 +20,10 @@ struct Import: ParsableCommand {
             see how the columns are interpreted. To resume an interrupted import, run the same \
             command again.
 
-            Rows that show an active subscription are skipped. If Quell cannot tell which value of \
-            a column means opt-out, it exits with code 64 and lists the values; pass --where, \
-            --ignore-column, --only or --all to decide. --strict also refuses a list that would \
-            only get a warning about such a column.
-
-            A row that shows no state is suppressed, as in a plain list of opt-outs. If the list \
-            also contains subscribers, pass --contacts: such a row then refuses the whole list.
+            Quell stores every row that shows a recognized opt-out, and skips subscribers. It \
+            stores no doubtful row, such as one with an unknown or empty state. If a row or a \
+            column is doubtful, the command then exits with code 64 and names the flag that \
+            decides. In a list without a state column, every row is an opt-out.
 
             Rejected rows are printed with their line numbers and cause exit code 65. All other \
             rows are stored durably.
@@ -39,9 +36,9 @@ struct Import: ParsableCommand {
 
             EXAMPLE
               quell import unsubscribed.csv --dry-run
-              quell import unsubscribed.csv --stream marketing --topic news --strict
+              quell import unsubscribed.csv --stream marketing --topic news
               quell import bounces.ndjson --stream '*' --reason hard_bounce
-              quell import contacts.csv --stream marketing --contacts --where consent_code=B
+              quell import contacts.csv --stream marketing --where consent_code=B
               quell import blocklist.csv --stream marketing --only active=true
               quell import marks.ndjson
               quell import --undo 68677a1c40e5b3d2
@@ -76,20 +73,28 @@ struct Import: ParsableCommand {
     @Option(name: .long, help: "Input format: csv or ndjson. (default: detected)")
     var format: String?
     @OptionGroup var rows: RowChoiceOptions
-    @Flag(name: .long, help: "The list also contains subscribers; refuse it if a row has no state.")
+    @Flag(name: .long, help: "The list also has subscribers, so every row needs a state.")
     var contacts: Bool = false
     @Flag(
         name: .long,
-        help: "Do not suppress contacts whose state is \"never subscribed\" or \"non-subscribed\"."
+        inversion: .prefixedNo,
+        help: "Skip or suppress contacts who have never subscribed. (default: neither, and fail)"
     )
-    var skipNeverSubscribed: Bool = false
+    var skipNeverSubscribed: Bool?
     @Flag(
         name: .long,
         help: "Let a row's reason, such as GDPR, erase the recipient's data; cannot be undone."
     )
     var allowErasure = false
-    @Flag(name: .long, help: "Skip rows whose date is earlier than the recipient's consent.")
-    var skipResubscribed = false
+    @Flag(
+        name: .long,
+        inversion: .prefixedNo,
+        help: """
+            Skip every row whose date is earlier than the recipient's consent, or none. (default: \
+            only if the date is known to be that of the opt-out)
+            """
+    )
+    var skipResubscribed: Bool?
     @Flag(name: .long, help: "Store rows such as *@example.com as domain rules.")
     var domainRules: Bool = false
     @Flag(
@@ -143,7 +148,7 @@ struct Import: ParsableCommand {
         choices.topicColumn = topicColumn
         choices.reason = reason
         choices.stream = stream
-        choices.skipsResubscribed = skipResubscribed
+        choices.skipsResubscribed = skipResubscribed == true
         choices.skipsNeverSubscribed = skipNeverSubscribed
         return choices
     }
@@ -155,8 +160,12 @@ struct Import: ParsableCommand {
                     + "Leave out --all."
             )
         }
-        guard !skipNeverSubscribed || !rows.all else {
+        guard skipNeverSubscribed != true || !rows.all else {
             throw ValidationError("--skip-never-subscribed cannot be combined with --all.")
+        }
+        try rows.requireText(path)
+        guard rows.encoding == nil || match == nil && service == nil else {
+            throw ValidationError("--encoding cannot be combined with --match or --service.")
         }
         guard !contacts || service == nil else {
             throw ValidationError("--contacts does not apply to --service, which lists opt-outs.")

@@ -43,19 +43,40 @@ struct RowChoiceOptions: ParsableArguments {
     var ignoreColumn: [String] = []
     @Flag(
         name: .long,
-        help: "Refuse the list, instead of warning, if a doubtful column could change the result."
+        inversion: .prefixedNo,
+        help: "Fail if a doubtful column could change the result, instead of guessing and warning."
     )
-    var strict: Bool = false
+    var strict: Bool = true
+    @Option(
+        name: .long,
+        help: ArgumentHelp(
+            "Encoding of a list that is not UTF-8 or UTF-16, such as windows-1250.",
+            valueName: "name"
+        )
+    )
+    var encoding: String?
 
     var choices: RowChoices {
         var choices: RowChoices = RowChoices(takesAll: all, conditions: conditions + only)
         choices.isExclusive = !only.isEmpty
         choices.isStrict = strict
+        choices.encoding = encoding
         choices.ignoredColumns = ignoreColumn
         return choices
     }
 
+    /// A workbook states its own encoding.
+    func requireText(_ path: String?) throws {
+        guard encoding != nil, path?.lowercased().hasSuffix(".xlsx") == true else { return }
+        throw ValidationError("--encoding does not apply to a workbook; leave it out.")
+    }
+
     func validate() throws {
+        if let encoding, !RowChoices.isEncoding(encoding) {
+            throw ValidationError(
+                "--encoding takes a name such as windows-1250, not `\(encoding)`."
+            )
+        }
         guard !all || conditions.isEmpty else {
             throw ValidationError("Pass either --all or --where.")
         }

@@ -1,7 +1,6 @@
 """`--contacts`: an export that has lost its subscription states suppresses no subscriber."""
 
 import json
-import re
 
 import pytest
 
@@ -43,14 +42,14 @@ def as_json(text):
 
 
 @pytest.mark.parametrize("columns, stays, leaves", BAD_NIGHTS)
-def test_a_row_without_a_state_refuses_the_list(api, columns, stays, leaves):
+def test_a_row_without_a_state_is_doubtful(api, columns, stays, leaves):
     people, text = night(columns, stays, leaves)
     done = run(api, "-", "--contacts", stdin=text)
-    assert done.returncode == 64 and "nothing was written" in done.stderr, done
+    assert done.returncode == 64, done
     assert "--all" not in done.stderr
     for body in text, as_json(text):
-        assert "Nothing was written" in problem(post(api, body), 400)["detail"]
-    assert decisions(api, *people) == ["allow", "allow"]
+        problem(post(api, body), 400)
+    assert decisions(api, *people) == ["allow", "deny" if "unsubscribed" in leaves else "allow"]
 
 
 @pytest.mark.parametrize("columns, stays, leaves, flags, is_settled", [
@@ -68,7 +67,7 @@ def test_a_row_without_a_state_refuses_the_list(api, columns, stays, leaves):
     (",status", ",subscribed", ",unsubscribed", ["--ignore-column", "status"], False),
     (",status", ",subscribed", ",unsubscribed", ["--all"], False)])
 def test_what_settles_a_row(api, columns, stays, leaves, flags, is_settled):
-    expected = ["allow", "deny" if is_settled else "allow"]
+    expected = ["allow", "deny" if is_settled or "B" in leaves else "allow"]
     people, text = night(columns, stays, leaves)
     done = run(api, "-", "--contacts", *flags, stdin=text)
     assert (done.returncode, decisions(api, *people)) == (0 if is_settled else 64, expected), done
@@ -88,7 +87,7 @@ def test_the_refusal_names_the_column(api, columns, stays, leaves, named):
 
 @pytest.mark.parametrize("spelling", ["@", "%40"])
 def test_a_late_row(api, tmp_path, spelling):
-    """The command stores nothing, and the route says what it has stored."""
+    """The opt-outs before and after it are stored."""
     first, late, last = people = address(), address(), address()
     text = (f"email,status\n{first},unsubscribed\n" + "stays@example.org,subscribed\n" * 1_200
             + f"{late.replace('@', spelling)},\n{last},unsubscribed\n")
@@ -96,10 +95,9 @@ def test_a_late_row(api, tmp_path, spelling):
     for words in ["-"], ["/dev/stdin"], [tmp_path / "list.csv"], ["-", "--dry-run"]:
         done = run(api, *words, "--contacts", stdin=text)
         assert done.returncode == 64 and "line 1203 has none (1 of 1203 rows)" in done.stderr, done
-    assert decisions(api, *people) == ["allow"] * 3
-    detail = problem(post(api, text), 400)["detail"]
-    assert re.match(r"Line 1203: .* the 1 recipients before it are suppressed.* ID is", detail)
-    assert decisions(api, *people) == ["deny", "allow", "allow"]
+    answer = problem(post(api, text), 400)
+    assert (answer["already"], answer["doubtful"]) == (2, {"count": 1, "line": 1_203})
+    assert decisions(api, *people) == ["deny", "allow", "deny"]
 
 
 def test_advice_says_when_it_would_suppress_every_row(api):

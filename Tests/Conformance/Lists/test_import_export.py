@@ -189,11 +189,12 @@ def test_malformed(api, cluster):
     checker = Api(api.node, cluster.add_key("check"))
     problem(checker.send("POST", PLACE, "address\n", media_type=CSV), 403)
     problem(checker.send("GET", "/v1/export"), 403)
-    # A bad row costs that row alone, also an unclosed quote; what is no UTF-8 is Windows-1252.
+    # A bad row costs that row alone, also an unclosed quote; Windows-1252 is a rejected guess.
     good = address()
     body = b'address\n"unclosed\n\xff\xfe@b.example\n' + good.encode() + b"\n"
-    answer = post(api, body)
-    assert counts(answer) == (2, 0, 1) and [r["line"] for r in answer["rejected"]] == [2]
+    sent = api.send("POST", PLACE, body, media_type=CSV)
+    assert (sent.status, counts(sent.json())) == (422, (2, 0, 2))
+    assert [r["line"] for r in sent.json()["rejected"]] == [2, 3]
     assert api.decision(good) == "deny"
 
 
@@ -325,7 +326,9 @@ def test_digests_of_others_are_refused(fresh, api, tmp_path):
     other = fresh()
     Api(other.node).suppress(address())
     row = quell("export", "--cluster", other.file).stdout
-    answer = api.ok("POST", "/v1/import", row, media_type=NDJSON)
+    sent = api.send("POST", "/v1/import", row, media_type=NDJSON)
+    answer = sent.json()
+    assert sent.status == 422
     assert counts(answer) == (0, 0, 1) and "pepper" in answer["rejected"][0]["why"]
     marks = tmp_path / "marks.ndjson"
     marks.write_text(row)

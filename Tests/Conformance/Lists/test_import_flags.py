@@ -202,7 +202,7 @@ def test_strict_refuses_a_misspelled_opt_out(cluster: Cluster, tmp_path: Path) -
     assert done.stdout == ""
     assert denied_by_list(cluster, people, "--strict", *first_flags(done.stderr)) == people.left
     assert not denied_by_list(cluster, people, "--strict", "--only", "status=cleaned")
-    assert not denied_by_list(cluster, people, *wrong[1:])
+    assert not denied_by_list(cluster, people, "--no-strict", *wrong[1:])
 
 
 def test_only_is_judged_by_all_rows(cluster: Cluster, tmp_path: Path) -> None:
@@ -244,7 +244,7 @@ def test_an_attribute_raises_no_doubt(cluster: Cluster, tmp_path: Path, template
     ("no_marketing_copenhagen", 64)])
 def test_an_activity_is_no_opt_out(cluster: Cluster, column: str, code: int) -> None:
     text = f"email,{column}\n{address()},true\n{address()},false\n"
-    done = run(cluster, "check", "--file", "-", *NEWS, code=code, stdin=text)
+    done = run(cluster, "check", "--file", "-", *NEWS, "--no-strict", code=code, stdin=text)
     assert f"`{column}`" in done.stderr
     run(cluster, "check", "--file", "-", *NEWS, "--strict", code=64, stdin=text)
 

@@ -79,8 +79,10 @@ def count(report, name):
 
 def by_route(shop, text, stream, *flags):
     query = "".join(f"&{flag[2:].replace('-', '_')}" for flag in flags)
-    return shop.ok("POST", f"/v1/import?stream={stream}{query}", text.encode(),
-                   media_type="text/plain")
+    answer = shop.send("POST", f"/v1/import?stream={stream}{query}", text.encode(),
+                       media_type="text/plain")
+    assert answer.status == (422 if "valid_rejected" in answer.json() else 200), answer
+    return answer.json()
 
 
 def records(shop, who):
@@ -196,7 +198,8 @@ def test_objections_are_counted_apart_from_rows(shop, load):
 
 def test_the_command_names_the_objections(shop):
     text = f"email,status,reason\n{address()},legal hold,unsubscribe\n"
-    assert "1 for legal, 1 for unsubscribe" in command(shop, text, "news", "--dry-run").stdout
+    assert "1 with the reason legal, 1 with the reason unsubscribe" in command(
+        shop, text, "news", "--dry-run").stdout
     assert "in the same row: 1 newly suppressed" in command(shop, text, "news").stdout
 
 

@@ -1,6 +1,6 @@
 """Every sample list is imported as by the previous release, apart from named corrections."""
 
-import re
+import json
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -11,7 +11,13 @@ from releases import RELEASED, needs_released
 from sample_lists import AMBIGUOUS, CLEAR, FLAGGED, People, as_flags
 
 # The samples whose result was wrong, by words that the changelog's newest section must contain.
-CORRECTED: dict[str, list[str]] = {}
+CORRECTED: dict[str, list[str]] = {
+    "recognized opt-out": ["a known value beside the chosen one"],
+    "Substack and Salesforce": [
+        f"{name} {['--stream=marketing', '--strict']}"
+        for name in ("substack", "salesforce", "a time zone", "a confirmation beside a state",
+                     "counts and details of opt-outs")],
+}
 
 
 def samples() -> Iterator[tuple[str, str, list[str]]]:
@@ -29,12 +35,15 @@ def samples() -> Iterator[tuple[str, str, list[str]]]:
 
 def result(cluster: Cluster, program: Path | None, people: People, flags: list[str]) -> object:
     """The exit code, the counts, and what is stored about each recipient."""
-    done = quell("import", people.file, *flags, "--cluster", cluster.file, program=program)
+    done = quell("import", people.file, *flags, "--json", "--cluster", cluster.file,
+                 program=program)
+    summary = json.loads(done.stdout or "{}")
     stored = [
         sorted((mark["stream"], mark["topic"], mark["reason"], "until" in mark, mark.get("ref"))
                for mark in Api(cluster.node).marks(who))
         for who in people.stays + people.left]
-    return done.returncode, re.findall(r"\d+", done.stdout.partition(", in ")[0]), stored
+    counts = [summary.get(name, 0) for name in ("accepted", "already", "invalid")]
+    return done.returncode, counts, stored
 
 
 @needs_released

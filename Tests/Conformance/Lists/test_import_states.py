@@ -42,16 +42,16 @@ def test_only_those_who_left_are_stopped(api, tmp_path, name):
 
 @pytest.mark.parametrize("name", AMBIGUOUS)
 def test_an_ambiguous_list_is_refused(api, tmp_path, name):
-    """Nothing is written until a condition says which value means opt-out."""
+    """No doubtful row is written until a condition says which value means opt-out."""
     template, shown, condition = AMBIGUOUS[name]
     people = People(template, tmp_path)
     for words in (("import", people.file), ("import", "-"), ("check", "--file", people.file)):
         done = run(api, *words, stdin=people.text)
-        assert (done.returncode, done.stdout) == (64, ""), done
+        assert done.returncode == 64 and "allow" not in done.stdout, done
         assert shown in done.stderr and "--where" in done.stderr and "--all" in done.stderr
     detail = problem(post(api, people.text), 400)["detail"]
     assert shown in detail and "`where=" in detail and "`all=true`" in detail
-    assert people.denied(api) == []
+    assert people.denied(api) == people.left[:-1]
     checked = run(api, "check", "--file", people.file, "--where", condition)
     assert listed_as_left(checked) == people.left
     assert run(api, "import", people.file, "--where", condition).returncode == 0
@@ -78,7 +78,7 @@ def test_an_opt_out_column_beside_a_subscription(api, tmp_path, columns, stays, 
     assert run(api, "check", "--file", people.file).returncode == 64
     problem(post(api, people.text), 400)
     done = run(api, "import", people.file)
-    assert done.returncode == 64 and people.denied(api) == [], done
+    assert done.returncode == 64 and people.denied(api) == people.left[:1], done
     flags = printed_flags(done.stderr, "where")
     assert listed_as_left(run(api, "check", "--file", people.file, *flags)) == people.left
     assert run(api, "import", people.file, *flags).returncode == 0
@@ -90,20 +90,19 @@ def test_an_opt_out_column_beside_a_subscription(api, tmp_path, columns, stays, 
     "email,reason,enabled\nLEFT,unsubscribe,1\nSTAYS,unsubscribe,0",
     '{"email":"LEFT","is_active":true}\n{"email":"STAYS","is_active":false}'])
 def test_a_block_list(api, tmp_path, template):
-    """`active` keeps its meaning with a warning, and each reading has its flag."""
+    """`active` is guessed only on request, and each reading has its flag."""
     people = People(template, tmp_path)
-    warned = run(api, "import", people.file, "--dry-run")
+    warned = run(api, "import", people.file, "--dry-run", "--no-strict")
     assert warned.returncode == 0 and "block list" in warned.stderr, warned
     for source in (people.file, "-"):
-        done = run(api, "import", source, "--strict", stdin=people.text)
-        assert done.returncode == 64 and people.denied(api) == [], done
-    assert "`only=" in problem(post(api, people.text, "&strict=true"), 400)["detail"]
-    usual = run(api, "import", people.file, "--strict", "--dry-run",
-                *printed_flags(done.stderr, "where"))
+        done = run(api, "import", source, stdin=people.text)
+        assert done.returncode == 64 and not set(people.denied(api)) & set(people.stays), done
+    assert "`only=" in problem(post(api, people.text), 400)["detail"]
+    usual = run(api, "import", people.file, "--dry-run", *printed_flags(done.stderr, "where"))
     assert (usual.returncode, usual.stdout) == (0, warned.stdout)
     assert "block list" not in usual.stderr
     flags = printed_flags(warned.stderr, "only")
-    done = run(api, "import", people.file, "--strict", *flags)
+    done = run(api, "import", people.file, *flags)
     assert done.returncode == 0 and "warning" not in done.stderr, done
     assert people.denied(api) == people.left
     people = People(template, tmp_path)
@@ -132,8 +131,8 @@ def test_strict_judges_the_whole_file(tmp_path, header, usual, last, flags, code
     file = tmp_path / "list.csv"
     file.write_text(f"email,{header}\n" + f"a@people.example,{usual}\n" * 1_100
                     + f"b@people.example,{last}\n")
-    assert quell("import", file, "--dry-run", *flags).returncode != 64
-    done = quell("import", file, "--dry-run", "--strict", *flags)
+    assert quell("import", file, "--dry-run", "--no-strict", *flags).returncode != 64
+    done = quell("import", file, "--dry-run", *flags)
     assert done.returncode == code, done
     assert not code or f"`{header.split(',')[-1]}`" in done.stderr
 
@@ -142,7 +141,7 @@ def test_strict_judges_the_whole_file(tmp_path, header, usual, last, flags, code
 def test_unknown_values_beside_unsubscribed(api, tmp_path, column):
     """Buttondown calls its subscribers `regular`."""
     people = People(f"email,{column}\nSTAYS,regular\nLEFT,unsubscribed", tmp_path)
-    assert run(api, "import", people.file).returncode == 64 and people.denied(api) == []
+    assert run(api, "import", people.file).returncode == 64 and people.denied(api) == people.left
 
 
 def test_empty_cells_beside_opt_out_dates(api, tmp_path):
@@ -152,22 +151,6 @@ def test_empty_cells_beside_opt_out_dates(api, tmp_path):
     assert done.returncode == 64 and "`(a date)` in 1 row" in done.stderr, done
     assert run(api, "import", people.file, "--where", "unsubscribed_at=*").returncode == 0
     assert people.denied(api) == people.left
-
-
-def test_ambiguous_only_in_the_last_row(api, tmp_path):
-    """A file is refused before any write; a stream says what it has written."""
-    first = address()
-    text = f"email,status\n{first},unsubscribed\n" + "s@people.example,subscribed\n" * 10_500
-    text += f"{address()},dormant\n"
-    file = tmp_path / "long.csv"
-    file.write_text(text)
-    done = run(api, "import", file)
-    assert done.returncode == 64 and "`subscribed` in 10500 rows" in done.stderr, done
-    assert "nothing was written" in done.stderr and api.decision(first) == "allow"
-    done = run(api, "import", "-", stdin=text)
-    assert done.returncode == 64 and "1 recipient before that point" in done.stderr, done
-    assert api.decision(first) == "deny"
-    assert "the 1 recipients before it" in problem(post(api, text), 400)["detail"]
 
 
 def test_all_suppresses_every_row(api, tmp_path):
@@ -194,13 +177,13 @@ def test_conditions_that_miss(api, tmp_path):
 @pytest.mark.parametrize("column, values", [
     ("vip", ("true", "false")), ("unsubscribe_source", ("link", "support")),
     ("state", ("CA", "OK")), ("status", ("gold", "silver")), ("newsletter", ("Spring", "Fall"))])
-def test_a_plain_list_with_an_unfamiliar_column(api, tmp_path, column, values):
+def test_a_guess_about_an_unfamiliar_column(api, tmp_path, column, values):
     """Everybody is suppressed, with a warning that names the column."""
     people = People(f"email,{column}\nLEFT,{values[0]}\nLEFT,{values[1]}", tmp_path)
-    done = run(api, "import", people.file)
+    done = run(api, "import", people.file, "--no-strict")
     assert done.returncode == 0 and f"not interpreted: `{column}`" in done.stderr, done
     assert people.denied(api) == people.left
-    assert f"`{column}`" in post(api, people.text).json()["warnings"][0]
+    assert f"`{column}`" in post(api, people.text, "&strict=false").json()["warnings"][0]
 
 
 def test_the_summary_names_column_and_value(api, tmp_path):
@@ -252,15 +235,15 @@ def test_a_cell_erases_only_with_a_flag(api):
 
 
 def test_rows_older_than_a_consent(api):
-    """Counted always; skipped on request, if the consent covers the mail that the row stops."""
+    """Counted always; skipped if the consent covers the mail that the row stops."""
     counted, skipped, wider = people = [address() for _ in range(3)]
     for who in people:
         api.suppress(who)
         assert api.consent(who, api.ids(who)).status == 200
     row = "email,unsubscribed_at\n{},2020-01-01\n".format
-    done = run(api, "import", "-", "--json", stdin=row(counted))
-    assert json.loads(done.stdout)["before_consent"] == 1 and "--skip-resubscribed" in done.stderr
-    done = run(api, "import", "-", "--json", "--skip-resubscribed", stdin=row(skipped))
+    done = run(api, "import", "-", "--json", "--no-skip-resubscribed", stdin=row(counted))
+    assert json.loads(done.stdout)["before_consent"] == 1 and "resubscribed later" in done.stderr
+    done = run(api, "import", "-", "--json", stdin=row(skipped))
     assert done.returncode == 0 and json.loads(done.stdout)["resubscribed"] == 1, done
     answer = api.ok("POST", "/v1/import?stream=marketing&skip_resubscribed=true", row(wider),
                     media_type="text/csv")
@@ -314,7 +297,7 @@ def test_a_list_check_names_what_it_did_not_read(api, tmp_path):
     people = People("email,source\nLEFT,List Unsubscribe\nSTAYS,Bounce Rule", tmp_path)
     assert "not interpreted: `source`" in run(api, "check", "--file", people.file).stderr
     people = People("email,permission,deliverability\nLEFT,O,D\nSTAYS,I,U", tmp_path)
-    done = run(api, "check", "--file", people.file, "--where", "permission=O")
+    done = run(api, "check", "--file", people.file, "--where", "permission=O", "--no-strict")
     assert "not interpreted: `deliverability`" in done.stderr, done
 
 
@@ -351,11 +334,11 @@ def test_may_send_has_the_mailbox_that_was_read(api, tmp_path):
     assert (tmp_path / "out" / "may-send.txt").read_text().split() == [*people, named]
 
 
-def test_a_star_blocks_no_domain(api):
-    star = "*@star.example"
-    assert "blocks no domain" in run(api, "suppress", star).stderr
-    assert "blocks no domain" in run(api, "import", "-", stdin=f"{address()}\n{star}\n").stderr
-    assert "blocks no domain" in post(api, star + "\n").json()["warnings"][0]
+def test_a_star_inside_an_address_is_literal(api):
+    star = "sales*@star.example"
+    assert "literal mailbox" in run(api, "suppress", star).stderr
+    assert "literal mailbox" in run(api, "import", "-", stdin=f"{address()}\n{star}\n").stderr
+    assert "literal mailbox" in post(api, star + "\n").json()["warnings"][0]
     assert run(api, "suppress", address()).stderr == ""
 
 

@@ -126,23 +126,24 @@ def test_import_goes_on_only_with_its_own_rows(fresh, tmp_path):
     assert begun == 0 and "beginning at the first row" in said
 
 
-def test_an_import_that_an_earlier_release_began_keeps_its_id(cluster, tmp_path):
-    """Otherwise, an undo would miss the rows of the first run."""
+def test_an_import_that_0_9_0_began_starts_again_and_says_so(cluster, tmp_path):
+    """An undo needs the ID of the first run too."""
     people = tmp_path / "people.csv"
     cut_off(cluster, people, rows=60_000)
     for journal in tmp_path.glob("*.quell-import*"):
         record = json.loads(journal.read_text())
+        assert record["options"][:2] == ["stream=marketing", "topic=news"]
         record["options"] = [
             "marketing", "news", "", "", "",
             "RowChoices(takesAll: false, conditions: [], ignoredColumns: [], isExclusive: false, "
             "isStrict: false, attributeColumns: [], streamColumn: nil, topicColumn: nil, "
             'reason: nil, isForAllMail: false, stream: Optional("marketing"), '
             "essentialStreams: [], skipsResubscribed: false, allowsErasure: false, "
-            "takesDomainRules: false)", "false", "0.8.0", "4fac0d12"]
+            "takesDomainRules: false)", "false", "0.9.0", "47a15c22"]
         journal.write_text(json.dumps(record))
     done = quell("import", people, *NEWS, "--cluster", cluster.file, "--json")
-    assert done.returncode == 0 and record["id"] in done.stdout, done
-    assert "separate import" not in done.stderr
+    assert done.returncode == 0 and json.loads(done.stdout)["earlier_rows"] == 0, done
+    assert f"a separate import, with the ID {record['id']}" in done.stderr
 
 
 def test_import_into_a_cluster_that_was_put_back(fresh, tmp_path):

@@ -158,7 +158,7 @@ def test_the_audit_agrees_after_imports_and_undos(own):
     ids, log = [], []
 
     def load():
-        ids.append(post(own.node, rows, STREAM + "&all=true"))
+        ids.append(post(own.node, rows, STREAM + "&all=true&skip_resubscribed=false"))
 
     def consent():
         take_back(api, reader)

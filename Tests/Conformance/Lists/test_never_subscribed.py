@@ -8,10 +8,10 @@ from api import problem
 from cluster import address, quell
 from imports import decisions
 
-SKIP = "--skip-never-subscribed"
+SKIP, SUPPRESS = "--skip-never-subscribed", "--no-skip-never-subscribed"
 
 
-def run(api, text, *flags, command=("import", "-", "--contacts", "--strict")):
+def run(api, text, *flags, command=("import", "-", "--contacts")):
     return quell(*command, *flags, "--stream", "marketing", "--cluster", api.node.cluster.file,
                  stdin=text)
 
@@ -25,22 +25,23 @@ def listed(header, *rows):
 @pytest.mark.parametrize("column, word", [
     ("Email subscriber status", "Never subscribed"), ("status", "nonSubscribed"),
     ("accepts_marketing", "NEVER_SUBSCRIBED"), ("segment", "non-subscribed")])
-def test_the_default_warns_and_the_option_skips(api, column, word):
+def test_the_caller_decides(api, column, word):
     people, text = listed(column, "subscribed", "unsubscribed", word, "not subscribed")
+    done = run(api, text)
+    assert done.returncode == 64 and SKIP in done.stderr and SUPPRESS in done.stderr, done
     done = run(api, text, SKIP)
     assert done.returncode == 0 and "warning" not in done.stderr, done
-    assert decisions(api, *people) == ["allow", "deny", "allow", "deny"]
+    assert decisions(api, *people) == ["allow", "deny", "allow", "allow"]
     audience = run(api, text, command=("check", "--file", "-"))
     assert audience.stdout.count("allow") == 1 and SKIP not in audience.stderr, audience
-    done = run(api, text)
-    assert done.returncode == 0 and SKIP in done.stderr and word in done.stderr, done
+    assert run(api, text, SUPPRESS).returncode == 0
     assert decisions(api, *people) == ["allow", "deny", "deny", "deny"]
 
 
 def test_a_sign_up_resubscribes_one_contact_that_earlier_imports_suppressed(api):
     people, text = listed("status", "never subscribed", "unsubscribed")
     for _ in range(5):
-        assert run(api, text).returncode == 0
+        assert run(api, text, SUPPRESS).returncode == 0
     state = api.ok("GET", f"/v1/preferences?address={people[0]}&stream=marketing")
     api.ok("PUT", "/v1/preferences", {
         "address": people[0], "stream": "marketing", "version": state["version"],
@@ -76,4 +77,4 @@ def test_over_http(api):
     assert (answer["accepted"], answer["skipped"]["count"]) == (1, 1) and "warnings" not in answer
     problem(api.send("POST", "/v1/import?stream=marketing&all&skip_never_subscribed", body), 400)
     assert decisions(api, buyer) == ["allow"]
-    assert "`skip_never_subscribed=true`" in api.ok("POST", place, body)["warnings"][0]
+    assert api.ok("POST", place + "&skip_never_subscribed=false", body)["accepted"] == 1

@@ -116,7 +116,8 @@ def test_an_export_keeps_a_bounce_permanent_or_temporary(three):
     for reader in (lasting, passing):
         ids = api.ids(reader, "*", "soft_bounce")
         assert api.consent(reader, ids, "*", "*", "soft_bounce").status == 200
-    done = quell("import", "-", "--cluster", three.file, stdin="".join(rows))
+    done = quell("import", "-", "--no-skip-resubscribed", "--cluster", three.file,
+                 stdin="".join(rows))
     assert done.returncode == 0, done
     three.settle()
     assert lasts(three.node, lasting) and not lasts(three.node, passing)

@@ -13,7 +13,7 @@ NIGHTLY = ("sending/import.md", "Import a list every night")
 MONDAY = ("email,status,vip\nada@firm.com.ar,active,yes\nbo@example.com,active,no\n"
           "cy@example.com,unsubscribed,no\n")
 FRIDAY = MONDAY + "di@example.com,complained,no\ned@example.com,cleaned,no\n"
-CHECK = "quell check --file contacts.csv --stream marketing --strict"
+CHECK = "quell check --file contacts.csv --stream marketing"
 
 
 def advice(site: Installation, command: str) -> str:
@@ -35,19 +35,20 @@ def decisions(site: Installation, *people: str) -> list[str]:
 
 def import_bad_deliveries(site: Installation, job: str) -> None:
     """A table that loses its states after the first request's rows, and a list of end dates."""
-    rows = "email,status\n" + "bo@example.com,unsubscribed\n" * 10_001 + "cy@example.com,\n"
+    rows = "email,status\n" + "hal@example.com,unsubscribed\n" * 10_001 + "bo@example.com,\n"
     (site.folder / "table.csv").write_text(rows)
     for command in (f"cat table.csv | TMPDIR=/nonexistent {job}",
                     job.replace(" - ", " <(cat table.csv) ")):
         done = site.run(command)
-        assert done.returncode == 64 and "nothing was written" in done.stderr, done
+        assert done.returncode == 64 and "1 doubtful row" in done.stderr, done
     (site.folder / "ends.csv").write_text(
         "email,reason,expires_at\nfay@example.com,soft-bounce,2099-01-01\n"
         "gus@example.com,hard-bounce,2020-01-01\n")
     for flag in ("--dry-run", ""):
         said = site.type(f"cat ends.csv | {job} {flag} 2>&1")
         assert "1 row, starting at line 3: the end date is not kept" in said
-    assert decisions(site, "bo@example.com", "gus@example.com") == ["allow", "deny"]
+    assert decisions(site, "bo@example.com", "gus@example.com", "hal@example.com") == [
+        "allow", "deny", "deny"]
 
 
 def apply_a_huge_file(site: Installation) -> None:

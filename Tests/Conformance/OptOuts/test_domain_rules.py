@@ -176,7 +176,7 @@ def test_rules_and_exceptions_survive_a_restore(fresh, tmp_path):
     run(cluster, "consent", "--domain", domain, "--stream", "*", "--reason",
         json.loads(rows)["reason"], "--method", "letter", "--observed", rule)
     assert api.decision(f"a@{domain}") == "allow"
-    run(cluster, "import", "-", "--domain-rules", stdin=rows)
+    run(cluster, "import", "-", "--domain-rules", "--no-skip-resubscribed", stdin=rows)
     assert api.decision(f"a@{domain}") == "deny"
     api.suppress(reader, topic="*")
     for one in (reader, address()):

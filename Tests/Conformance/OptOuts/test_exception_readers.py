@@ -138,8 +138,10 @@ def test_an_imported_exception_overrides_only_its_own_import(fresh):
     api.suppress(people[5], topic="*")
     assert "another source" in run(one, "import", "-", code=65, stdin=rows).stderr
     assert [api.decision(each) for each in people[5:]] == ["deny", "allow"]
-    done = Api(one.node, one.add_key("import")).ok(
+    answer = Api(one.node, one.add_key("import")).send(
         "POST", "/v1/import", rows, media_type="application/x-ndjson")
+    done = answer.json()
+    assert answer.status == 422
     assert done["invalid"] == 2 and "scope consent" in done["rejected"][0]["why"]
 
 

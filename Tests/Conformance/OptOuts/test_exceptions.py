@@ -26,7 +26,7 @@ def decisions(api, reader):
 
 def imported(cluster, reader, day, *flags):
     """The summary of importing one row for the whole stream."""
-    done = run(cluster, "import", "-", "--stream", "marketing", "--json", *flags,
+    done = run(cluster, "import", "-", "--stream", "marketing", "--all", "--json", *flags,
                stdin=f"email,unsubscribed_at\n{reader},{day}\n")
     summary = json.loads(done.stdout)
     return [summary[name] for name in ("accepted", "already", "before_consent", "resubscribed")]
@@ -36,7 +36,7 @@ def imported(cluster, reader, day, *flags):
 def test_an_import_reports_that_it_ends_an_exception(cluster, api, day):
     """The row stops mail that was allowed, so it does not count as `already`."""
     reader = taken_back(api, reason="import")
-    assert imported(cluster, reader, day) == [1, 0, 1 if day else 0, 0]
+    assert imported(cluster, reader, day, "--no-skip-resubscribed") == [1, 0, 1 if day else 0, 0]
     assert decisions(api, reader) == ["deny", "deny"]
     assert imported(cluster, reader, day) == [0, 1, 0, 0]
 

@@ -23,7 +23,9 @@ enum FuzzList {
         for row in people where String(validating: row.address, as: UTF8.self) == nil {
             return "an address of line \(row.line) is not UTF-8"
         }
-        let again = read(canonical(people), ListOptions(), cuts: [], limit: .max)
+        var literal = ListOptions()
+        literal.takesDomainRules = true
+        let again = read(canonical(people), literal, cuts: [], limit: .max)
         if again.rows.filter({ !$0.isAlternative }).map(\.said) != people.map(\.said) {
             return "written and read again, the rows differ"
         }
