@@ -78,6 +78,14 @@ private final class ExportWait: StateJob {
                 on: worker
             )
         }
+        if freshness == .restored, allowsStale == false {
+            return refuse(
+                "This node was restored and waits for `quell recover accept`, so the export may "
+                    + "lack recent opt-outs. Pass --allow-stale (`allow_stale=true`).",
+                code: .staleExport,
+                on: worker
+            )
+        }
         let job: StateJob = next(freshness, completeUntilMillis)
         job.door = door
         guard worker.node.post(.checkpoint(loop: worker.index, caller))

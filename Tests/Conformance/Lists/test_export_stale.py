@@ -48,7 +48,11 @@ def test_a_restored_node_exports_with_a_warning(fresh, tmp_path):
         "key", "add", "new", "--scopes", "export", "--tenant", one.description["tenant"], "--json",
         env=admin(one.node, one.admin_key)).stdout, "a new key")
     key = json.loads(added)["key"]
-    done = quell("export", env={"QUELL_URL": one.node.http, "QUELL_API_KEY": key})
+    env = {"QUELL_URL": one.node.http, "QUELL_API_KEY": key}
+    refused = quell("export", env=env)
+    assert refused.returncode and not refused.stdout and "--allow-stale" in refused.stderr, refused
+    done = quell("export", "--allow-stale", env=env)
     assert (done.returncode, done.stdout) == (0, whole.stdout), done
     assert "recover accept" in done.stderr
-    assert Api(one.node, key).send("GET", "/v1/export").header("quell-freshness") == "restored"
+    answer = Api(one.node, key).send("GET", "/v1/export?allow_stale=true")
+    assert answer.header("quell-freshness") == "restored"
