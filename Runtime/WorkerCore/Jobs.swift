@@ -112,6 +112,7 @@ final class CheckJob: Job {
     private let message: [UInt8]?
     private let context: SenderContext
     private let isPreview: Bool
+    private let refusesCaps: Bool
     private let key: KnownKey
     private let scope: Scope
     private let streamClass: StreamClass
@@ -143,6 +144,7 @@ final class CheckJob: Job {
         message = question.message
         context = question.context
         isPreview = question.isPreview
+        refusesCaps = question.refusesCaps
         self.key = key
         (scope, streamClass) = place
         verdicts.reserveCapacity(reply.addresses.count)
@@ -164,7 +166,7 @@ final class CheckJob: Job {
             // The previous piece may have waited for a frequency cap, and is final only now.
             let isNew: Bool =
                 !reply.lags(behind: verdicts) && verdicts.count < reply.addresses.count
-            if isNew, judges(a: tenant, on: worker) {
+            if isNew, try judges(a: tenant, on: worker) {
                 isWaiting = true
                 return false
             }
@@ -240,7 +242,7 @@ extension CheckJob {
     }
 
     /// Works on a piece; true when it waits for what functions count, or for a holder.
-    private func judges(a tenant: KnownTenant, on worker: WorkerContext) -> Bool {
+    private func judges(a tenant: KnownTenant, on worker: WorkerContext) throws(Refused) -> Bool {
         let first = verdicts.count
         var judged: CheckService.Judged =
             paused.take().map { .pauses($0) } ?? beginPiece(of: tenant, on: worker)
@@ -262,9 +264,11 @@ extension CheckJob {
             checks.tally(verdicts[first...])
             return false
         }
+        let allows: [CountedAllow] = worker.functions.takeCounted()
+        if refusesCaps { throw CheckQuestion.capRefusal }
         waitsForCounts = true
         checks.count(
-            worker.functions.takeCounted(),
+            allows,
             of: asked.queries,
             tenant,
             message: message,

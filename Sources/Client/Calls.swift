@@ -23,6 +23,7 @@ extension QuellClient {
     ///   - countsTag: false shows the tag to the rules, but counts no allows under it.
     ///   - attributes: values for the cluster's rules.
     ///   - preview: spends no frequency cap and counts no allows; do not send on its results.
+    ///   - refusesCaps: fails, and counts nothing, where a frequency cap would count the mail.
     public func check(
         stream: String,
         topic: String = "*",
@@ -31,7 +32,8 @@ extension QuellClient {
         tag: String? = nil,
         countsTag: Bool = true,
         attributes: MessageAttributes = MessageAttributes(),
-        preview: Bool = false
+        preview: Bool = false,
+        refusesCaps: Bool = false
     ) -> CheckAnswer {
         precondition(attributes.fits(addresses.count), "one entry of attributes for each address")
         var answer = CheckAnswer(results: [])
@@ -48,6 +50,7 @@ extension QuellClient {
                     json.tag(tag, counts: countsTag)
                     attributes.picking(batch.indices).write(into: &json)
                     if preview { json.field("preview", true) }
+                    if refusesCaps { json.field("refuse_caps", true) }
                 }
             } catch {
                 answer.failure = error

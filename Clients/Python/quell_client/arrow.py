@@ -64,7 +64,8 @@ def rule_words(answer: Answer) -> str:
 class Audience:
     """The check for one mailing. It can be pickled and sent to other machines, with the API key.
 
-    - `stream`, `topic`, `message`, `tag`, `attributes`, `preview`: as in `Client.check`
+    - `stream`, `topic`, `message`, `tag`, `attributes`, `preview`: as in `Client.check`. Where a
+      frequency cap would count the mail, the check raises unless `message` or `preview` is given.
     - `nodes`, `key`, `ca_file`: by default `QUELL_NODES`, `QUELL_KEY` and `QUELL_CA_FILE`
     - `wait`: seconds for which rows that are `unknown` are checked again
     - `drop_later`: leaves out rows that a function postponed, instead of raising `QuellError`
@@ -77,9 +78,10 @@ class Audience:
             tag: Optional[str] = None, nodes: Optional[Sequence[str]] = None,
             key: Optional[str] = None, ca_file: Optional[str] = None, wait: float = 10.0,
             drop_later: bool = False, attributes: Optional[Attributes] = None,
-            preview: bool = False, attribute_columns: Optional[AttributeColumns] = None,
+            preview: Optional[bool] = None, attribute_columns: Optional[AttributeColumns] = None,
             explain: bool = False) -> None:
-        self._question = Question(stream, topic, message, tag, pairs(attributes), preview)
+        self._question = Question(stream, topic, message, tag, pairs(attributes), bool(preview),
+                                  refuse_caps=preview is None and not message)
         self.attribute_columns = columns_by_attribute(attribute_columns, self._question.attributes)
         self.explains = explain
         self._nodes, self._key = nodes_and_key(nodes, key)

@@ -77,6 +77,8 @@ class Question(NamedTuple):
     preview: bool = False
     uncounted_tag: Optional[str] = None
     tag_links: bool = False
+    # The node fails where a frequency cap would count the mail.
+    refuse_caps: bool = False
     # In place of `attributes`: those of each address of one batch.
     each: Tuple[Pairs, ...] = ()
 
@@ -84,7 +86,7 @@ class Question(NamedTuple):
         """The members of a request about the addresses at these positions."""
         own = [dict(self.each[index]) for index in indices] if self.each else None
         return {**self._asdict(), "each": None, "preview": self.preview or None,
-                "tag_links": self.tag_links or None,
+                "tag_links": self.tag_links or None, "refuse_caps": self.refuse_caps or None,
                 "attributes": own or dict(self.attributes) or None}
 
     def identified(self, addresses: List[str]) -> "Question":
@@ -621,6 +623,7 @@ class AsyncClient:
         path = with_query(
             "/v1/check", stream=question.stream, topic=question.topic, message=question.message,
             tag=question.tag, preview="true" if question.preview else None,
+            refuse_caps="true" if question.refuse_caps else None,
             **{f"attributes.{name}": value for name, value in question.attributes})
         headers = {"Content-Type": "text/plain", "Accept": compact.MEDIA_TYPE}
         deadline = time.monotonic() + self._deadline

@@ -263,6 +263,7 @@ extension Operation {
             Parameter("message", .text, "A message ID, so that a frequency cap counts it once."),
             Parameter("tag", .tag, "The campaign under which allows are counted."),
             Parameter("preview", .flag, "Spend no frequency cap, and count no allows."),
+            Parameter("refuse_caps", .flag, "Return 400 where a frequency cap would count."),
             .signed,
         ],
         answer: .checked,
@@ -279,6 +280,9 @@ extension Operation {
                 "topic": SenderFields.topic, "message": SenderFields.message,
                 "tag": Shape.tag.orNull, "attributes": SenderFields.attributes,
                 "preview": SenderFields.preview,
+                "refuse_caps": Shape.flag.orNull.described(
+                    "Returns 400, and counts nothing, where a frequency cap would count the mail."
+                ),
             ]
         ),
         answer: .checked,

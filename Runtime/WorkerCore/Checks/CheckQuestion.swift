@@ -9,6 +9,7 @@
 //     tag_links   the links of /v1/prepare carry `uncounted_tag`
 //     attributes   values for the rules (SenderContext.swift)
 //     preview   nothing is counted, because no message follows
+//     refuse_caps   fail where a frequency cap would count the mail
 //
 // A sender acts on the answer, so a part of the question must not get lost on its way. Names are
 // read in any case. A name that stands twice with two values is refused, since either reading would
@@ -40,12 +41,24 @@ package struct CheckQuestion {
     private var uncountedTag: [UInt8]?
     private var tagsLinks: Bool = false
     private var preview: Bool?
+    /// The caller has not said whether it will send, so no frequency cap may count the mail.
+    private(set) var refusesCaps: Bool = false
     private var stream: [UInt8]?
     private var topic: [UInt8]?
     private var others: [(name: [UInt8], value: [UInt8])] = []
 
     /// Whether the check spends no frequency cap and counts no allows under its tag.
     var isPreview: Bool { preview ?? false }
+
+    /// The response to a question that `refusesCaps` and meets one.
+    static var capRefusal: Refused {
+        Refused(
+            .badRequest,
+            "A frequency cap would count this mail. To choose an audience without spending the "
+                + "cap, pass --preview (`preview=True`). To send now, pass --message ID "
+                + "(`message`) or --no-preview (`preview=False`)."
+        )
+    }
 
     /// The tag for links whose allows are not counted; nil or empty for none.
     var linkTag: [UInt8]? { tagsLinks ? uncountedTag : nil }
@@ -90,6 +103,8 @@ package struct CheckQuestion {
                 attributes = member.value
             } else if name.equals("preview"), !member.value.isNull {
                 try take(preview: member.value.bool)
+            } else if name.equals("refuse_caps"), !member.value.isNull {
+                try take(refusesCaps: member.value.bool)
             } else if name.equals("tag_links"), !member.value.isNull {
                 guard let value = member.value.bool else {
                     throw Refused(.badRequest, "`tag_links` must be true or false.")
@@ -170,14 +185,24 @@ package struct CheckQuestion {
         } else if isNamed("uncounted_tag") {
             uncountedTag = value
             if tag == nil { context.tag = Array(value.prefix(Suppression.Limits.tagBytes)) }
+        } else if isNamed("refuse_caps") {
+            try take(refusesCaps: Self.flag(value))
         } else if isNamed("preview") {
-            let isYes: Bool = value.isEmpty || value.equals("true") || value.equals("1")
-            let isNo: Bool = value.equals("false") || value.equals("0")
-            try take(preview: isYes || isNo ? isYes : nil)
+            try take(preview: Self.flag(value))
         } else {
             return false
         }
         return true
+    }
+
+    private static func flag(_ value: [UInt8]) -> Bool? {
+        if value.isEmpty || value.equals("true") || value.equals("1") { return true }
+        return value.equals("false") || value.equals("0") ? false : nil
+    }
+
+    private mutating func take(refusesCaps value: Bool?) throws {
+        guard let value else { throw Refused(.badRequest, "`refuse_caps` must be true or false.") }
+        refusesCaps = value
     }
 
     private mutating func take(preview value: Bool?) throws {

@@ -129,8 +129,10 @@ extension CheckService {
         }
         reply.append(hashed)
         if !functions.counted.isEmpty {
+            let allows: [CountedAllow] = functions.takeCounted()
+            if question.refusesCaps { throw CheckQuestion.capRefusal }
             count(
-                functions.takeCounted(),
+                allows,
                 of: hashed.queries,
                 tenant,
                 message: question.message,

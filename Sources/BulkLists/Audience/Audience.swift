@@ -44,7 +44,7 @@ final class AudienceAsker: Sendable {
     private let tag: String?
     private let attributes: MessageAttributes
     private let columns: [AttributeColumn]
-    private let isPreview: Bool
+    private let isPreview: Bool?
     private let left: LeftByList
     private let state = Mutex(State())
 
@@ -56,7 +56,7 @@ final class AudienceAsker: Sendable {
         tag: String?,
         attributes: MessageAttributes,
         columns: [AttributeColumn],
-        isPreview: Bool,
+        isPreview: Bool?,
         left: LeftByList
     ) {
         self.tag = tag
@@ -114,7 +114,8 @@ final class AudienceAsker: Sendable {
                 message: message,
                 tag: tag,
                 attributes: attributes,
-                preview: isPreview
+                preview: isPreview ?? false,
+                refusesCaps: isPreview == nil && message == nil
             )
         } catch { throw Failure(error) }
         if let fault = found.failure {

@@ -73,9 +73,10 @@ struct Check: ParsableCommand {
     var explain: Bool = false
     @Flag(
         name: .long,
+        inversion: .prefixedNo,
         help: "Spend no frequency cap and count no allows. Check again before you send."
     )
-    var preview: Bool = false
+    var preview: Bool?
     @OptionGroup var target: Target
     @Flag(name: .long, help: "Print the result as JSON.")
     var json = false
@@ -208,7 +209,7 @@ struct Check: ParsableCommand {
                 message: message,
                 tag: tag,
                 attributes: attributes,
-                preview: preview
+                preview: preview ?? false
             )
             if let failure = answer.failure { throw failure }
             return answer

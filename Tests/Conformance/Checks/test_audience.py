@@ -243,3 +243,22 @@ def test_a_pipe_may_be_fed_from_the_earlier_results(api, tmp_path):
     assert done.returncode == 0, done
     assert {path.name: path.read_text().split() for path in (tmp_path / "split").iterdir()} == {
         NAMES[0]: [first, again], NAMES[1]: [], NAMES[2]: []}
+
+
+@pytest.mark.parametrize("count", [1, 3_000])
+def test_an_audience_spends_a_cap_only_on_request(fresh, count):
+    one, text = fresh(), "".join(address() + "\n" for _ in range(count))
+
+    def check(*flags, stream="marketing"):
+        return quell("check", "--file", "-", "--stream", stream, *flags, "--cluster", one.file,
+                     stdin=text)
+    assert check().returncode == 0
+    assert quell("fn", "deploy", "--shipped", "cap", "--cluster", one.file).returncode == 0
+    probe = address()
+    eventually(lambda: Api(one.node).check(probe).get("rule_reason") == "frequency_cap", "the cap")
+    for _ in range(3):
+        done = check()
+        assert (done.returncode, done.stdout) == (64, "") and "--no-preview" in done.stderr, done
+    assert check(stream="transactional").returncode == check("--preview").returncode == 0
+    sent = [check("--message", "mon"), *(check("--no-preview") for _ in range(3))]
+    assert [done.returncode for done in sent] == [0, 0, 0, 1]

@@ -8,12 +8,13 @@ from types import ModuleType, SimpleNamespace
 import pytest
 
 from api import Api
-from cluster import address
+from cluster import address, eventually
 from installing import examples, libraries
 from pretender import Pretender, reply
 from quell_client import QuellError
 from rules import deploy_country_rule, new_tenant
 from sending import CountingProxy
+from subscriber import run
 
 pytestmark = pytest.mark.integration
 
@@ -283,3 +284,19 @@ def test_attributes_come_from_columns(modules, fresh, tmp_path):
         f"quell_explain({cells}), quell_allowed({cells}), quell_decision({cells})").fetchall()
     assert [(tuple(why.values()), *rest) for why, *rest in found] == [
         (result, result[0] == "allow", result[0]) for result in expected[:12]]
+
+
+@pytest.mark.parametrize("explain", [False, True])
+def test_a_cap_is_spent_only_on_request(pa, arrow, fresh, explain):
+    one, probe = fresh(), address()
+    run(one, "fn", "deploy", "--shipped", "cap")
+    eventually(lambda: Api(one.node).check(probe).get("rule_reason") == "frequency_cap", "the cap")
+    table = pa.table({"email": [address()]})
+
+    def allowed(**options):
+        return len(arrow.allowed(table, "email", **NEWS, nodes=[one.node.http], key=one.api_key,
+                                 explain=explain, **options))
+    with pytest.raises(QuellError, match="preview=False"):
+        allowed()
+    assert [allowed(preview=True), allowed(message="mon")] == [1, 1]
+    assert [allowed(preview=False) for _ in range(3)] == [1, 1, 0]
