@@ -12,6 +12,13 @@ struct HeaderText {
         case unknown
     }
 
+    /// Names that mail programs write, and that iconv knows only by another name.
+    private static let iconvNames: [String: String] = [
+        "ks_c_5601-1987": "CP949", "ks_c_5601-1989": "CP949", "gb_2312-80": "GBK",
+        "iso-8859-6-e": "ISO-8859-6", "iso-8859-6-i": "ISO-8859-6",
+        "iso-8859-8-e": "ISO-8859-8", "iso-8859-8-i": "ISO-8859-8",
+    ]
+
     private(set) var bytes: [UInt8] = []
     /// The worst of its words.
     private(set) var charset: Charset = .utf8
@@ -53,7 +60,7 @@ struct HeaderText {
         // A language may follow the name (RFC 2231, 5).
         let name: String = pieces[1].prefix { $0 != UInt8(ascii: "*") }.lowered
         if ["utf-8", "utf8", "us-ascii"].contains(name) { return word }
-        let decoder: CharsetDecoder? = CharsetDecoder(name)
+        let decoder: CharsetDecoder? = CharsetDecoder(HeaderText.iconvNames[name] ?? name)
         charset = max(charset, decoder == nil ? .unknown : .converted)
         return decoder?.decoded(word) ?? word
     }
