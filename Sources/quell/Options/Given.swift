@@ -107,7 +107,7 @@ enum Given {
         named place: String
     ) throws(Failure) -> [GivenAddress] {
         let lines: [Substring] = try Files.text(path, limitBytes: .max)
-            .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+            .split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }
         let found = lines.enumerated().filter { !$0.element.allSatisfy(\.isWhitespace) }.map {
             GivenAddress(text: String($0.element), name: "the address in line \($0.offset + 1)")
         }

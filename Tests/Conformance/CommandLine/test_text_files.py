@@ -63,6 +63,13 @@ def test_addresses(saved, one):
         assert not is_read or part in output, words
 
 
+def test_a_line_separator_in_a_line_makes_no_second_address(one):
+    person = address()
+    done = quell("suppress", "--file", "-", *NEWS, "--cluster", one.file,
+                 stdin=f"ann\u2028{person}\n")
+    assert done.returncode != 0 and Api(one.node).decision(person) == "allow", done
+
+
 def test_keys(saved, one):
     file = saved.file(one.api_key + "\u00a0\n")
     for key in f"@{file}", "-":
