@@ -339,12 +339,7 @@ enum ClusterCheck {
             let words = runs.sorted().map { "\($0)" }.joined(separator: " and ")
             found.append(.warning("nodes run releases of formats \(words): finish the upgrade"))
         } else if !releases.isFinalized {
-            found.append(
-                .warning(
-                    "the upgrade is not finalized, so new features are not available: "
-                        + "`quell upgrade finalize`"
-                )
-            )
+            found.append(.warning("the upgrade is not finalized: `quell upgrade finalize`"))
         }
         return found
     }

@@ -30,9 +30,12 @@ struct UpgradeVerb: ParsableCommand {
         func run() throws {
             let seen = try options.call { client throws(ClientError) in try client.releases() }
             if options.json { return print(seen.json) }
-            let state: String =
-                seen.isFinalized ? "No upgrade is in progress." : "The upgrade is not finalized."
-            print("The cluster uses data format \(seen.format). \(state)")
+            print(
+                seen.isFinalized
+                    ? "The cluster is finalized on data format \(seen.format)."
+                    : "The cluster uses data format \(seen.format). Once every node is upgraded, "
+                        + "run `quell upgrade finalize`."
+            )
             var table: Table = Table(["Node", "Newest supported format"])
             for row in seen.rows {
                 let format: String? = row.runs.map { Terminal.words("\($0)", piped: "runs \($0)") }

@@ -25,9 +25,7 @@ def test_the_drill_works(name, tmp_path):
                        capture_output=True, timeout=DEADLINE)
     assert done.returncode == 0, done.stdout + done.stderr
     if name == "upgrade":
-        states = re.findall(r"^The cluster uses data format .*", done.stdout, re.MULTILINE)
-        assert len(states) == 2, done.stdout
-        assert all(state.endswith("No upgrade is in progress.") for state in states), done.stdout
+        assert done.stdout.count("The cluster is finalized on data format") == 2, done.stdout
     if name == "outage":
         assert "not on a majority: 69" in done.stdout, done.stdout
         assert "Quell-Durability: local" in done.stdout and "all equal" in done.stdout, done.stdout

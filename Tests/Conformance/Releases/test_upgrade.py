@@ -71,6 +71,7 @@ def test_a_member_that_runs_the_release_before_keeps_the_format_back(older):
     assert shown["finalized"] and shown["format"] == NEWEST
     assert {row["runs"] for row in shown["members"]} == {NEWEST}
     words = upgrade(older, "status").stdout.splitlines()
+    assert "finalized" in words[0]
     assert words[1:] == [f"{node.name}\truns {NEWEST}" for node in older.nodes]
 
 
@@ -170,9 +171,9 @@ def test_a_cluster_founded_with_the_release_before_has_its_format(fresh, other):
         node.command = [str(other.get("program", BINARY)), *node.command[1:]]
         node.run(other.get("env"), wait=False)
     for node in cluster.nodes:
-        node.wait_ready()
+        eventually(lambda node=node: node.role() == "voter", "the new cluster")
     cluster.node.stop()
-    cluster.node.run()
+    become(cluster.node)
     eventually(lambda: is_linked(cluster.node), "both older voters connect again")
     shown = quell("upgrade", "status", "--json", env={
         "QUELL_ADMIN_URL": f"http://{cluster.nodes[1].admin}",
@@ -199,6 +200,7 @@ def test_status_and_the_guide_list_the_features_that_wait(fresh):
     assert listed == features_in_the_guide()
     assert {number for number, _ in listed} <= {NEWEST}
     shown = upgrade(cluster, "status")
+    assert "finalized" not in shown.stdout
     assert shown.stdout.splitlines()[1:] == [f"n1\truns {NEWEST}"]
     assert shown.stderr.splitlines() == [
         f"waits for `quell upgrade finalize`: {row['title']}" for row in waiting]
