@@ -687,8 +687,7 @@ groups:
           summary: '{{ $labels.instance }} differs from {{ $value }} of its peers'
           description: >-
             Background repair fixes the differences that it finds, so the peer is probably
-            unreachable or has damaged records. Until `quell upgrade finalize`, writes in flight also
-            count as differences. First: `quell repair`.
+            unreachable or has damaged records. First: `quell repair`.
 
       - alert: QuellRepairFindsDifferences
         expr: increase(quell_repair_differences_total[1h]) > 0
@@ -698,8 +697,7 @@ groups:
           summary: '{{ $labels.instance }} keeps finding differences between nodes'
           description: >-
             Differences that recur for hours mean that something outside Quell is changing the data.
-            Until `quell upgrade finalize`, they may also be writes in flight. First:
-            `quell repair --dry-run`.
+            First: `quell repair --dry-run`.
 
   - name: quell-members
     rules:

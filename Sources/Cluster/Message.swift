@@ -94,7 +94,7 @@ public enum Message: Equatable, Sendable {
     case doubted(Origin)
     /// The sender's boot clock, and the receiver's as it last heard it, 0 for never.
     ///
-    /// Since format 5 also its machine's time of day; 0 for none.
+    /// Also its machine's time of day; 0 for none.
     case clock(nanos: UInt64, heardNanos: UInt64, wallMillis: UInt64 = 0)
     /// About the link between the two, where not everybody is linked.
     case relay(RelayMessage)

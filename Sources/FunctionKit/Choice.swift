@@ -92,8 +92,7 @@ public enum Choice: Equatable, Sendable {
 
 /// The boxes of a form in which a tick means "send me this".
 ///
-/// A browser sends nothing for an empty box, so `had` lists the boxes that the page had ticked. A
-/// node of an earlier release finds no `topic` in this form, and changes nothing.
+/// A browser sends nothing for an empty box, so `had` lists the boxes that the page had ticked.
 public struct TopicTicks: Equatable, Sendable {
     /// The topics whose tick the recipient has removed.
     public private(set) var cleared: [TopicID] = []

@@ -174,7 +174,6 @@ export class Context {
 
   suppress(wanted: Suppression): void { this._stage(wanted); }
 
-  /** A method of its own, because earlier nodes would ignore a new member of the suppression. */
   suppressFor(tenant: string, wanted: Suppression): void {
     this._warnings?.inspectTenant(tenant);
     this._stage(wanted, typeof tenant === "string" ? tenant : "");

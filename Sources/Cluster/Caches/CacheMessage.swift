@@ -112,7 +112,7 @@ public struct HandedWrite: Equatable, Sendable {
     public var drafts: [Draft]
     /// When the cache node received the request, in milliseconds since 1970.
     ///
-    /// It travels only with a recipient's opt-out, and only since format 6; otherwise it is 0.
+    /// It travels only with a recipient's opt-out; otherwise it is 0.
     public var requestedMillis: UInt64 = 0
 
     /// The time of the click if the write took a second or more to arrive; otherwise nil.

@@ -21,7 +21,7 @@ public struct ClusterHealth: Sendable {
         public var isConnected: Bool = true
         /// It has confirmed a lease, which is the only evidence where there is no report.
         public var hasConfirmed: Bool = false
-        /// Nil before the upgrade is finalized, and without a connection.
+        /// Nil without a connection.
         public var report: HealthReport?
         /// The name of the judging node, if it cannot resolve this node's host name.
         public var unresolvedOn: String?

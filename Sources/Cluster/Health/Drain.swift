@@ -3,8 +3,8 @@
 //     serving ──SIGUSR1──► drained ──"must not stop"──► waiting ──"may stop"──► mayStop
 //                             └─────────────────────"may stop"─────────────────────┘
 //
-// The state travels as a note in the health report, which earlier releases only display. A voter
-// is `waiting` only once its script has asked: one that never asks will stop regardless.
+// The state travels as a note in the health report. A voter is `waiting` only once its script has
+// asked: one that never asks will stop regardless.
 
 public import Suppression
 

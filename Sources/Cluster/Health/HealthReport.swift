@@ -23,7 +23,7 @@ public struct HealthFinding: Hashable, Sendable {
         case unseen
         /// A warning about the setup, which only `quell doctor` shows and which raises no alert.
         case advice
-        /// A fact that explains slow answers, and that changes no exit code; since format 6.
+        /// A fact that explains slow answers, and that changes no exit code.
         case note
     }
 

@@ -34,7 +34,7 @@ public struct NodeProfile: Equatable, Sendable {
     public var hasBackupsOnDataDisk: Bool
     /// The admin listener serves `/metrics` without a key.
     public var hasKeylessMetrics: Bool = true
-    /// Those of the node and of its cache nodes; sent since format 6.
+    /// Those of the node and of its cache nodes.
     public var limitations: Limitations = []
     /// The node's findings; nil while it has no connection.
     public var health: HealthReport?
@@ -58,15 +58,15 @@ public enum PeerNotice: Equatable, Sendable {
     case wantLog(number: UInt64, function: String)
     /// The answer to the request with this number.
     case log(number: UInt64, [FunctionLogEntry])
-    /// Tells a member about the sender's cache nodes; since format 6.
+    /// Tells a member about the sender's cache nodes.
     case caches([CacheReport])
-    /// Tells a cache node the `host:port` of each full node; since format 6.
+    /// Tells a cache node the `host:port` of each full node.
     case fullNodes([NodeID: String])
-    /// The `PurgeOrders.hash` of the sender if it has finished every purge, or 0; since format 7.
+    /// The `PurgeOrders.hash` of the sender if it has finished every purge, or 0.
     case purged(UInt64)
-    /// The functions of the sender or of a cache node, for a member; since format 8.
+    /// The functions of the sender or of a cache node, for a member.
     case fleet(FleetUpdate)
-    /// Asks a member for a function's log on itself or on one of its cache nodes; since format 8.
+    /// Asks a member for a function's log on itself or on one of its cache nodes.
     case wantNodeLog(number: UInt64, function: String, NodeID)
     /// A node's counts for a shadow. It is a `fleet` notice whose first byte release 0.7.0 does not
     /// know, so such a node ignores it; a new kind of message would end the connection.
