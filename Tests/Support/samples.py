@@ -124,7 +124,9 @@ def serves(node):
 def exported(api, told):
     """The export, without fields that its rows have got since."""
     known = {key for mark in told["marks"] for key in json.loads(mark)}
-    export = api.send("GET", told.get("export", "/v1/export"))
+    path = told.get("export", "/v1/export")
+    # A copied cluster waits for `quell recover accept`.
+    export = api.send("GET", path + ("&" if "?" in path else "?") + "allow_stale=true")
     rows = [json.loads(row) for row in export.text.splitlines()]
     return sorted(
         json.dumps({key: row[key] for key in row if key in known}, separators=(",", ":"))
