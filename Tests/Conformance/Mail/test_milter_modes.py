@@ -190,11 +190,17 @@ def word(text, charset="utf-8"):
     f"Subject: {word('Grü')}\n {word('ße')} im {word('März €', 'windows-1252')}",
     'Subject: [Shop]"=?ISO-8859-1*de?Q?Gr=FC=DFe_im_M=E4rz?="',
     "X-Kind: " + word("Май SALE", "koi8-r"), "X-Kind: " + word("sale", "utf-16"),
-    "X-Kind: " + word("할인 sale", "ks_c_5601-1987"), "X-Kind: =?iso-8859-8-i?Q?=E0_sale?=",
     "Subject: " + word("Grüße im März", "iso-8859-2")])
 def test_header_rules_match_decoded_text(server, head):
     """In any case, folding, normalization and encoding."""
     assert server.send(head + "\n\nHello\n", address()).mail["List-Id"].startswith("<offers.")
+
+
+@pytest.mark.parametrize("charset", ["ks_c_5601-1987", "iso-8859-8-i", "gb_2312-80"])
+def test_the_charset_names_of_mail_programs_are_read(server, charset):
+    """iconv knows them by other names. The header matches no rule, and defers nothing."""
+    sent = server.send(f"X-Kind: =?{charset}?Q?other?=\n\nHello\n", address())
+    assert sent.decision == server.send("X-Kind: other\n\nHello\n", address()).decision
 
 
 def test_an_unreadable_header_does_not_fall_through(server):

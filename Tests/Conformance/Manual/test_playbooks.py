@@ -1,7 +1,6 @@
 """The drills in Deploy/playbooks work, and the outage playbook names every alert that pages."""
 
 import os
-import re
 import subprocess
 
 import pytest
