@@ -14,19 +14,19 @@ NEWS = ("--stream", "marketing", "--topic", "news")
 
 def mixed(rows):
     """A list with everything that travels in a way of its own."""
-    lines = ["email,reason,created_at,status"]
+    lines = ["email,reason,unsubscribed_at,status"]
     for n in range(rows):
         if n >= rows - 2_000:  # A last piece with nothing but rows that wait.
-            lines.append(f"p{n}@people.example,,{'some day' if n % 1_000 == 7 else ''},")
+            lines.append(f"p{n}@people.example,,{'some day' if n % 1_000 == 7 else ''},inactive")
             continue
         lines.append({
-            1: f"p{n}@people.example,complaint,2024-03-0{n % 9 + 1}T10:00:00Z,",
-            2: f"o’p{n}@people.example,,,",
-            3: f"broken {n},,,",
+            1: f"p{n}@people.example,complaint,2024-03-0{n % 9 + 1}T10:00:00Z,inactive",
+            2: f"o’p{n}@people.example,,,inactive",
+            3: f"broken {n},,,inactive",
             4: f"p{n}@people.example,,,subscribed",
-            5: f"p{n - 5}@people.example,,,",
-            6: f"p{n}@people..example,,,",
-        }.get(n % 1_000, f"p{n}@people.example,,,"))
+            5: f"p{n - 5}@people.example,,,inactive",
+            6: f"p{n}@people..example,,,inactive",
+        }.get(n % 1_000, f"p{n}@people.example,,,inactive"))
     return "\n".join(lines) + "\n"
 
 
