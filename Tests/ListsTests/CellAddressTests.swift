@@ -33,7 +33,7 @@ private func isPlain(_ cell: String) -> Bool { AddressCell.isPlain(cell.utf8.spa
             ("\u{feff}eva6@example.com", "eva6@example.com"),
             ("ï»¿özil@example.com", "özil@example.com (ï»¿özil@example.com)"),
             ("\u{2013}eva7@example.com", "eva7@example.com (–eva7@example.com)"),
-            ("\u{fffd}eva8@example.com", "eva8@example.com (\u{fffd}eva8@example.com)"),
+            ("\u{fffd}eva8@example.com", "eva8@example.com"),
             ("•eva9@example.com", "eva9@example.com (•eva9@example.com)"),
             (
                 "dâ€™arcy@example.com",
