@@ -362,6 +362,12 @@ public enum Node {
                 "marks.count": "\(opened.marksCount)",
             ]
         )
+        if let before: UInt64 = opened.raisedFrom {
+            log.notice(
+                "the disk format was upgraded; releases before 0.9.0 cannot open the data",
+                ["disk.format": "\(opened.format)", "disk.format.before": "\(before)"]
+            )
+        }
         if Version.isQuick { log.notice(Version.quickNote) }
         if parts.config.isAdminOpen, let host = parts.config.adminHost {
             log.warning(

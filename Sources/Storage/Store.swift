@@ -68,6 +68,8 @@ public struct Opened: Sendable {
     public let isJoining: Bool
     /// The format in which both files are written.
     public let format: UInt64
+    /// The format that the state had, if this start has raised it.
+    public let raisedFrom: UInt64?
     /// What this node remembers of itself, but for its doubt.
     public let notes: [OwnNote]
     /// Every write committed here.
@@ -307,6 +309,7 @@ public final class Store: Sendable {
             isCopied: opening.isCopied,
             isJoining: opening.isJoining,
             format: opening.format,
+            raisedFrom: opening.raisedFrom,
             notes: notes,
             heldSet: checkpoint.held,
             registers: registers,

@@ -1,5 +1,5 @@
-// The findings about a node's overdue rules and slow transfers, and about a cache node's release,
-// outbox and upstream nodes.
+// The findings about a node's overdue rules and slow transfers, about other nodes' releases, and
+// about a cache node's outbox and upstream nodes.
 
 import Cluster
 import EventLoop
@@ -13,7 +13,7 @@ import Suppression
 extension NodeLoop {
     /// This node's own findings of these kinds.
     var edgeFindings: [HealthFinding] {
-        overdueRules.map(overdueFinding) + olderCaches
+        overdueRules.map(overdueFinding) + olderCaches + olderReleases
             + (holders.map { outboxFindings($0) + upstream($0) } ?? [])
             + (unsentOutbox.map { [$0] } ?? []) + transfers
     }
@@ -67,6 +67,16 @@ extension NodeLoop {
             let next: String = "upgrade it before `quell upgrade finalize`"
             return HealthFinding(.advice, "older_cache", node: name, problem, next: next)
         }
+    }
+
+    /// Without this, a node that cannot connect during an upgrade would look like a lost one.
+    private var olderReleases: [HealthFinding] {
+        let places: [String] = peers.refused.keys.sorted()
+        guard catalog.finalizedFormat < Format.oldestLive, !places.isEmpty else { return [] }
+        let problem: String =
+            "\(config.name) cannot connect to nodes that are not finalized on 0.9.0, such as "
+            + places[0]
+        return [finding(.bad, "older_release", problem, next: DialFailures.wayBack)]
     }
 
     private func finding(

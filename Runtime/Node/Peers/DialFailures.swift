@@ -10,14 +10,14 @@ import Suppression
 struct DialFailures {
     private var told: Set<[String: String]> = []
 
-    /// What to do about a node that speaks only these versions, or that is not finalized.
-    ///
     /// Only 0.9.0 connects to old nodes, whose cache nodes may still have opt-outs to deliver.
+    static let wayBack: String =
+        "install 0.9.0 here and on every other node, run `quell upgrade finalize`, and then upgrade"
+
+    /// What to do about a node that speaks only these versions, or that is not finalized.
     static func advice(for theirs: ClosedRange<UInt16>, finalizedFormat: UInt16) -> String {
-        max(theirs.lowerBound, finalizedFormat) < Format.oldestLive
-            ? "install 0.9.0 here and on every other node, run `quell upgrade finalize`, and then "
-                + "upgrade"
-            : "upgrade the older node"
+        let isUnfinalized: Bool = max(theirs.lowerBound, finalizedFormat) < Format.oldestLive
+        return isUnfinalized ? wayBack : "upgrade the older node"
     }
 
     /// What the log should hear of a dial that failed; nil for nothing.

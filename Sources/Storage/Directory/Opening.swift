@@ -43,6 +43,8 @@ struct Opening {
     let logEpoch: UInt64
     /// The older of the files' formats, which differ when a life ended between raising the two.
     let format: UInt64
+    /// The format that the state had, if this start has raised it.
+    let raisedFrom: UInt64?
     /// The newest generation of the log's segments that log.mdb names; nil without segments.
     let generation: UInt64?
     let watermark: UInt64
@@ -126,6 +128,7 @@ extension Opening {
             isJoining: isJoining,
             logEpoch: logIdentity?.epoch ?? 0,
             format: min(life.format, logFormat),
+            raisedFrom: stateIdentity.flatMap { $0.format < life.format ? $0.format : nil },
             generation: generation,
             watermark: watermark
         )

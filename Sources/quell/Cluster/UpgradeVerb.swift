@@ -72,7 +72,7 @@ struct UpgradeVerb: ParsableCommand {
             }
             options.say(
                 done,
-                "The upgrade is finalized: every node writes this release's data format."
+                "The upgrade is finalized: every node writes the newest format that it knows."
             )
         }
     }

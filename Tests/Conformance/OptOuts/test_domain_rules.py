@@ -110,7 +110,8 @@ def test_an_empty_domain_beside_an_address_is_absent(ruled, domain):
 def test_only_a_domain_needs_no_stream(ruled):
     """A rule covers every stream by default."""
     done = run(ruled, "suppress", "--domain", "short.example")
-    assert "*:*" in done.stdout and Api(ruled.node).decision("a@short.example") == "deny"
+    assert "for every marketing stream" in done.stdout
+    assert Api(ruled.node).decision("a@short.example") == "deny"
     assert "--observed" in run(
         ruled, "consent", "--domain", "short.example", "--method", "letter", code=1).stdout
     for words in (("suppress",), ("consent", "--method", "letter")):

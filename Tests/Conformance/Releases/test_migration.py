@@ -43,6 +43,7 @@ def test_a_voter_that_comes_late_raises_its_files_and_catches_up(tmp_path):
             "address": readers[-1], "stream": "marketing", "ref": "customer-7"})
         assert formats(late) == [2, 2]
         late.run()
+        assert "disk.format.before=2" in late.log.read_text()
         eventually(lambda: denies(late, readers), "the late voter has every opt-out")
         shown = json.loads(quell("upgrade", "status", "--json", "--cluster", cluster.file).stdout)
         assert (shown["format"], shown["finalized"]) == (9, False)
@@ -108,6 +109,8 @@ def test_only_empty_nodes_and_cache_nodes_may_offer_old_versions(tmp_path):
         assert not connects(cluster=own, **hello)
         assert node.status()["format"]["refused"] == [
             {"address": "127.0.0.1:9", "speaks": "4 to 8"}, {"address": "m", "speaks": "3 to 8"}]
+        eventually(lambda: WAY_BACK in quell("doctor", "--cluster", cluster.file).stdout,
+                   "the advice of `quell doctor`")
 
 
 @needs_released
