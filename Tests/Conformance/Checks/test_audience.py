@@ -256,6 +256,7 @@ def test_an_audience_spends_a_cap_only_on_request(fresh, count):
     assert quell("fn", "deploy", "--shipped", "cap", "--cluster", one.file).returncode == 0
     probe = address()
     eventually(lambda: Api(one.node).check(probe).get("rule_reason") == "frequency_cap", "the cap")
+    eventually(lambda: Api(one.node).decision(address()) == "allow", "the end of the cap's start")
     for _ in range(3):
         done = check()
         assert (done.returncode, done.stdout) == (64, "") and "--no-preview" in done.stderr, done

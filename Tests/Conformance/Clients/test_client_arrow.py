@@ -291,11 +291,12 @@ def test_a_cap_is_spent_only_on_request(pa, arrow, fresh, explain):
     one, probe = fresh(), address()
     run(one, "fn", "deploy", "--shipped", "cap")
     eventually(lambda: Api(one.node).check(probe).get("rule_reason") == "frequency_cap", "the cap")
+    eventually(lambda: Api(one.node).decision(address()) == "allow", "the end of the cap's start")
     table = pa.table({"email": [address()]})
 
     def allowed(**options):
         return len(arrow.allowed(table, "email", **NEWS, nodes=[one.node.http], key=one.api_key,
-                                 explain=explain, **options))
+                                 explain=explain, drop_later=True, **options))
     with pytest.raises(QuellError, match="preview=False"):
         allowed()
     assert [allowed(preview=True), allowed(message="mon")] == [1, 1]
