@@ -93,8 +93,9 @@ extension ListStates {
     private func isOutweighed(_ column: Int) -> Bool {
         func letters(_ at: Int) -> String { CellWord.letters(columns[at].name.utf8.span) }
         guard !columns[column].findings.hasUndecided, !isChosen else { return false }
+        let fixed: [String] = ["doubleoptin", "activesubscription", "bouncecount", "loginblocked"]
         // Salesforce's `Status` is a sales stage.
-        return letters(column) == "doubleoptin"
+        return fixed.contains(letters(column))
             || letters(column) == "status"
                 && active.contains { letters($0) == "hasoptedoutofemail" }
     }

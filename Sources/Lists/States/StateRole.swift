@@ -172,9 +172,7 @@ struct StateRole: Equatable, Sendable {
     /// Names that sound clearer than they are, and names that need no warning.
     private static let exceptions: WordTable<Kind> = WordTable([
         // Substack: whether the reader pays.
-        "active subscription": .ignored,
-        "bounce count": .ignored,
-        "login blocked": .ignored,
+        "active subscription": .status,
         // Often the result of an address verification.
         "email status": .status,
         "active": .allowsIfYes,

@@ -42,6 +42,8 @@ DOUBTFUL = {
     "text in a subscriber's row": (
         "email,status,reason\nSTAYS,subscribed,met at a fair\nLEFT,unsubscribed,bored", "where"),
     "an unclear channel": ("email,channel\nSTAYS,phone\nLEFT,email", "ignore-column"),
+    **{f"only {name}": (f"email,{name}\nSTAYS,1\nSTAYS,0", "where")
+       for name in ("active_subscription", "login_blocked", "bounce_count")},
 }
 
 
