@@ -32,7 +32,7 @@ struct DoubtfulRows: Sendable {
         case neverSubscribed(Int)
         /// Text that no table knows is all that stops the row.
         case unrecognized(Int)
-        /// `channel` names neither email nor another kind of message.
+        /// In a plain list, `channel` names neither email nor another kind of message.
         case channel(Int)
     }
 
@@ -88,9 +88,6 @@ extension ListStates {
     }
 
     private var doubtOfRow: DoubtfulRows.Cause? {
-        if let cell = cells.first(where: { $0.state.channel == .unclear }) {
-            return .channel(cell.column)
-        }
         if match != nil { return nil }
         let block: Int? = inactiveBlockColumn
         var cause: DoubtfulRows.Cause?
@@ -111,7 +108,8 @@ extension ListStates {
                 return nil
             }
         }
-        return cause ?? doubtOfRowWithoutStop
+        if let found = cause ?? doubtOfRowWithoutStop { return found }
+        return cells.first { $0.state.channel == .unclear }.map { .channel($0.column) }
     }
 
     /// The column in which the row is inactive, if that may mean that its block has ended.

@@ -114,6 +114,7 @@ def test_a_stream_fails_for_a_row_that_it_held_back(api, tmp_path):
     ("email,channel,status\nSTAYS,sms,unsubscribed\nLEFT,email,unsubscribed", ""),
     ("email,channel\nLEFT,sms\nSTAYS,email", "--where channel=sms"),
     ("email,signup_channel\nLEFT,sms", ""), ("email,customer\nLEFT,0\nLEFT,1", "--ref-column 2"),
+    ("email,status,channel\nLEFT,unsubscribed,phone\nSTAYS,subscribed,email", ""),
     ("email,active\nSTAYS,true\nLEFT,false", "--no-strict"),
     ("email,status\nLEFT,gold\nLEFT,silver", "--no-strict"),
     ("email,unsubscribed\nSTAYS,\nLEFT,yes", "--where unsubscribed=yes")])
@@ -234,3 +235,11 @@ def test_a_doubtful_audience_allows_nobody(cluster, tmp_path):
     run(cluster, "check", "--file", "-", *NEWS, "--into", tmp_path, code=64, stdin=text)
     assert not (tmp_path / "may-send.txt").exists()
     run(cluster, "check", "--file", "-", *NEWS, "--no-strict", stdin=text)
+
+
+@pytest.mark.parametrize("template, advice, wrong", [
+    ("email,status,channel\nSTAYS,,phone\nSTAYS,subscribed,email", "--where", "--only"),
+])
+def test_the_advice_suppresses_no_subscriber(cluster, tmp_path, template, advice, wrong):
+    said = run(cluster, "import", People(template, tmp_path).file, *NEWS, code=64).stderr
+    assert advice in said and wrong not in said
