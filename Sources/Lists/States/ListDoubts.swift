@@ -61,7 +61,8 @@ extension ListStates {
         let role: StateRole = columns[column].role
         let seen: StateColumn.Findings = columns[column].findings
         return role.kind != .related && !role.isClear && !seen.hasStopWord && !seen.hasAllowWord
-            && !seen.hasStop && !seen.hasAllow && (isChosen || !isAmbiguous(column: column))
+            && !seen.hasStop && !seen.hasAllow && !seen.hasUndecided
+            && (isChosen || !isAmbiguous(column: column))
     }
 
     /// A later row can remove a doubt, so none counts before the first rows are complete.
@@ -82,6 +83,10 @@ extension ListStates {
         // In a plain list, even the rows that say `subscribed` here would be suppressed.
         case .related
         where seen.hasAllowWord && silentCount > 0 && !options.isAudience && !isChosen:
+            return true
+        // A state that no table knows may be an objection, even if every row has it.
+        case .status where options.isAudience && seen.hasUndecided,
+            .allowsIfYes where options.isAudience && seen.hasUndecided:
             return true
         default:
             return seen.hasOpenValue && differs(column) && !isOutweighed(column)

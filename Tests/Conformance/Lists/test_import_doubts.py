@@ -243,3 +243,14 @@ def test_a_doubtful_audience_allows_nobody(cluster, tmp_path):
 def test_the_advice_suppresses_no_subscriber(cluster, tmp_path, template, advice, wrong):
     said = run(cluster, "import", People(template, tmp_path).file, *NEWS, code=64).stderr
     assert advice in said and wrong not in said
+
+
+@pytest.mark.parametrize("template", [
+    "email,status\nLEFT,unsubscribed by user request", "email,status\nLEFT,pending\nLEFT,pending",
+    "email,status\nLEFT,unsubscribed by user request\nSTAYS,customer",
+    "email,subscribed\nLEFT,not any more"])
+def test_an_audience_with_only_unknown_states(cluster, tmp_path, template):
+    words = ("check", "--file", People(template, tmp_path).file, *NEWS)
+    done = run(cluster, *words, code=64)
+    assert done.stdout == "" and "most likely" not in done.stderr
+    run(cluster, *words, "--all")
