@@ -22,6 +22,8 @@ enum CellLimits {
     ///
     /// The longest entry has some 40 letters of at most two bytes, and blanks may stand around it.
     static let wordBytes = 128
+    /// Bytes of a cell whose tags are read one by one: 50 tags of 20 bytes.
+    static let tagsBytes: Int = 1_024
     /// Bytes of the longest word that names of columns are made of: `unsubscription`, and spare.
     static let nameWordBytes = 16
     /// Bytes of a date.

@@ -164,6 +164,10 @@ struct CellState: Equatable, Sendable {
         case .related, .unfamiliar, .ignored:
             isBlank = form == .empty || StatusCell.answer(cell) == false
             if StatusCell.isUnsubscribed(cell) || StatusCell.isComplaint(cell) { return }
+            if StatusCell.hasLeft(cell) {
+                (verdict, form, reason) = (.stop, .stopWord, .unsubscribe)
+                return
+            }
             verdict = form == .answer || form == .code ? .unknown : .nothing
             if form == .stopWord { form = .text }
             reason = nil

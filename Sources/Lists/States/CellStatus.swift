@@ -71,13 +71,25 @@ enum StatusCell {
         ReasonCell.word(cell) == .complaint && CellWord.letters(cell).hasSuffix("complaint")
     }
 
-    /// Whether a word describes a person who has left, unlike `unsubscribe`, which names an event.
+    /// Whether a cell describes a person who has left, unlike `unsubscribe`, which names an event.
+    ///
+    /// The word may be one of several tags, unless another shows a subscription.
     static func hasLeft(_ cell: Span<UInt8>) -> Bool {
-        [
-            "unsubscribed", "optedout", "abgemeldet", "desabonne", "desinscrit", "dadodebaja",
-            "disiscritto", "uitgeschreven", "afgemeld", "descadastrado", "wypisany",
-        ].contains(CellWord.letters(cell))
+        guard cell.count <= CellLimits.tagsBytes else { return false }
+        let tags: [String] = cell.string.split { $0 == "," || $0 == ";" || $0 == "|" }
+            .map { (tag: Substring) -> String in
+                let text: String = String(tag)
+                return CellWord.letters(text.utf8.span)
+            }
+        return tags.contains { leaverWords.contains($0) }
+            && !tags.contains { plainWords[letters: $0] != nil }
     }
+
+    private static let leaverWords: Set<String> = [
+        "unsubscribed", "optedout", "abgemeldet", "desabonne", "desinscrit", "dadodebaja",
+        "disiscritto", "uitgeschreven", "afgemeld", "descadastrado", "wypisany", "donotemail",
+        "donotmail", "donotcontact",
+    ]
 
     /// Whether a word may describe a block that is in effect as well as a subscriber.
     static func isActive(_ cell: Span<UInt8>) -> Bool {

@@ -302,6 +302,9 @@ struct ListStates: Sendable {
             let text: Span<UInt8> = row.text.span.extracting(place)
             if columns[column].role.kind == .unfamiliar {
                 columns[column].probe(text)
+                if !isSettled || options.isAudience, StatusCell.hasLeft(text) {
+                    columns[column].findings.hasStopWord = true
+                }
                 continue
             }
             let value: Int = columns[column].count(text)

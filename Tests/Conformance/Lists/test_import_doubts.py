@@ -44,6 +44,8 @@ DOUBTFUL = {
     "an unclear channel": ("email,channel\nSTAYS,phone\nLEFT,email", "ignore-column"),
     **{f"only {name}": (f"email,{name}\nSTAYS,1\nSTAYS,0", "where")
        for name in ("active_subscription", "login_blocked", "bounce_count")},
+    "an instruction as a tag": ("email,tags\nSTAYS,customer\nLEFT,do-not-email", "where"),
+    "one of several tags": ('email,tags\nSTAYS,customer\nLEFT,"customer, unsubscribed"', "where"),
 }
 
 
@@ -254,3 +256,13 @@ def test_an_audience_with_only_unknown_states(cluster, tmp_path, template):
     done = run(cluster, *words, code=64)
     assert done.stdout == "" and "most likely" not in done.stderr
     run(cluster, *words, "--all")
+
+
+@pytest.mark.parametrize("template", [
+    'email,tags\nSTAYS,customer\nLEFT,"customer, spring sale, black friday, vip, unsubscribed"',
+    "email,status,notes\nSTAYS,subscribed,met at a fair\nLEFT,subscribed,do not contact",
+    "email,status,history\nSTAYS,subscribed,unsubscribed|resubscribed\nLEFT,cleaned,"])
+def test_an_objection_among_tags_or_notes(cluster, tmp_path, template):
+    people = People(template, tmp_path)
+    done = run(cluster, "check", "--file", people.file, *NEWS, code=1)
+    assert done.stdout == f"allow\t{people.stays[0]}\ndeny\t{people.left[0]}\tlist\n"
