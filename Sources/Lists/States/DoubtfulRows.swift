@@ -150,14 +150,16 @@ extension ListStates {
         return (column ?? unset?.column).map { .noState($0) }
     }
 
-    /// Whether a column tells subscribers from opt-outs; one of reasons only explains opt-outs.
+    /// Whether a column tells subscribers from opt-outs; `reason` only explains opt-outs.
     private func holdsStates(_ column: Int) -> Bool {
         let seen: StateColumn.Findings = columns[column].findings
         switch columns[column].role.kind {
         case .status, .stopsIfYes, .allowsIfYes, .fault, .stopDate, .unclearDate: return true
         // Otherwise it is part of a postal address.
         case .region: return seen.hasAllow || seen.hasStop || !seen.differs && seen.first == ""
-        case .stopReason, .hint, .related, .unfamiliar, .ignored: return false
+        // A list of contacts has `unsubscribe_reason`, which is empty for its subscribers.
+        case .stopReason: return columns[column].role.reasonOfStop == .unsubscribe
+        case .hint, .related, .unfamiliar, .ignored: return false
         }
     }
 

@@ -46,6 +46,7 @@ DOUBTFUL = {
        for name in ("active_subscription", "login_blocked", "bounce_count")},
     "an instruction as a tag": ("email,tags\nSTAYS,customer\nLEFT,do-not-email", "where"),
     "one of several tags": ('email,tags\nSTAYS,customer\nLEFT,"customer, unsubscribed"', "where"),
+    "no reason for leaving": ("email,unsubscribe_reason\nSTAYS,\nLEFT,too many", "where"),
 }
 
 
