@@ -89,6 +89,7 @@ extension StateColumn {
     fileprivate func isLikelyOptOut(_ value: Value) -> Bool {
         let state: CellState = value.state
         if value.isOptOutSign || state.verdict == .stop { return true }
+        if role.kind == .hint { return false }
         if state.form == .date { return state.verdict != .nothing }
         if state.form == .empty { return role.kind == .allowsIfYes && findings.hasAllow }
         // `double_opt_in` asks for a consent, and `excluded_from_sends` for its opposite.

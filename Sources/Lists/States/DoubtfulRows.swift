@@ -159,7 +159,9 @@ extension ListStates {
         case .region: return seen.hasAllow || seen.hasStop || !seen.differs && seen.first == ""
         // A list of contacts has `unsubscribe_reason`, which is empty for its subscribers.
         case .stopReason: return columns[column].role.reasonOfStop == .unsubscribe
-        case .hint, .related, .unfamiliar, .ignored: return false
+        // A log of events also has deliveries and opens.
+        case .hint: return columns[column].name.lowercased() == "event"
+        case .related, .unfamiliar, .ignored: return false
         }
     }
 
@@ -189,6 +191,7 @@ extension ListStates {
                 case .status, .region: "unsubscribed"
                 case .stopsIfYes, .fault: "true"
                 case .allowsIfYes: "false"
+                case .hint: "unsubscribe"
                 default: "*"
                 }
             return "`\(columns[at].name)` shows no subscription state. If these recipients have "

@@ -47,6 +47,7 @@ DOUBTFUL = {
     "an instruction as a tag": ("email,tags\nSTAYS,customer\nLEFT,do-not-email", "where"),
     "one of several tags": ('email,tags\nSTAYS,customer\nLEFT,"customer, unsubscribed"', "where"),
     "no reason for leaving": ("email,unsubscribe_reason\nSTAYS,\nLEFT,too many", "where"),
+    "a log of events": ("email,event\nSTAYS,open\nLEFT,unsubscribe", "where"),
 }
 
 
@@ -242,6 +243,7 @@ def test_a_doubtful_audience_allows_nobody(cluster, tmp_path):
 
 @pytest.mark.parametrize("template, advice, wrong", [
     ("email,status,channel\nSTAYS,,phone\nSTAYS,subscribed,email", "--where", "--only"),
+    ("email,event\nSTAYS,open\nLEFT,unsubscribe\nSTAYS,delivered", "event=unsub", "event=open"),
 ])
 def test_the_advice_suppresses_no_subscriber(cluster, tmp_path, template, advice, wrong):
     said = run(cluster, "import", People(template, tmp_path).file, *NEWS, code=64).stderr
