@@ -30,6 +30,8 @@ struct DoubtfulRows: Sendable {
         case columns
         case noState(Int)
         case neverSubscribed(Int)
+        /// A word such as `disabled` under `state` is all that stops the row.
+        case login(Int)
         /// Text that no table knows is all that stops the row.
         case unrecognized(Int)
         /// In a plain list, `channel` names neither email nor another kind of message.
@@ -102,6 +104,8 @@ extension ListStates {
                 cause = .columns
             } else if options.skipsNeverSubscribed == nil, isNeverSubscribed(cell) {
                 cause = .neverSubscribed(cell.column)
+            } else if mayDescribeLogin(cell) {
+                cause = cause ?? .login(cell.column)
             } else if cell.state.isUnrecognized, !trustsText(cell) {
                 cause = cause ?? (options.hasSubscribers ? .columns : .unrecognized(cell.column))
             } else {
@@ -122,6 +126,13 @@ extension ListStates {
         guard options.isStrict, cells.contains(where: isInactive) else { return nil }
         let block: Int? = if let foreseen { foreseen.blockColumn } else { possibleBlockColumn }
         return cells.contains { $0.column == block && isInactive($0) } ? block : nil
+    }
+
+    /// Whether `state` may be about a login, because another column is about the subscription.
+    private func mayDescribeLogin(_ cell: Cell) -> Bool {
+        options.isStrict && mayDescribeAccount(cell)
+            && !columns[cell.column].values[cell.value].endsSubscription
+            && active.contains { columns[$0].role.isClear }
     }
 
     /// Whether free text in a column of reasons or dates is enough for an opt-out.
@@ -206,6 +217,10 @@ extension ListStates {
                 + "\(options.spelled("skip-never-subscribed")) to skip such rows, so that Quell "
                 + "allows mail to them, or \(suppress) to suppress them, even if a later list "
                 + "shows a subscription"
+        case .login(let at):
+            return "`\(columns[at].name)` may describe a login, and no other column shows a state. "
+                + "Pass \(ignore(at)) if it does, or else name the value that an opt-out has, "
+                + "such as \(condition(at, "disabled"))"
         case .unrecognized(let at):
             return "only unrecognized text in `\(columns[at].name)` suggests an opt-out. Correct "
                 + "the cells, or pass \(condition(at, "*")) if any text there is an opt-out, or "

@@ -48,6 +48,10 @@ DOUBTFUL = {
     "one of several tags": ('email,tags\nSTAYS,customer\nLEFT,"customer, unsubscribed"', "where"),
     "no reason for leaving": ("email,unsubscribe_reason\nSTAYS,\nLEFT,too many", "where"),
     "a log of events": ("email,event\nSTAYS,open\nLEFT,unsubscribe", "where"),
+    "a login without a consent": (
+        '{"email":"STAYS","state":"disabled","email_marketing_consent":null}\n'
+        '{"email":"STAYS","state":"enabled","email_marketing_consent":{"state":"subscribed"}}',
+        "ignore-column"),
 }
 
 
