@@ -138,6 +138,17 @@ extension ListStates {
     /// Whether free text in a column of reasons or dates is enough for an opt-out.
     private func trustsText(_ cell: Cell) -> Bool {
         if options.hasSubscribers || cell.state.isFormulaError { return false }
+        func isState(_ at: Int) -> Bool {
+            let kinds: [StateRole.Kind] = [.status, .stopsIfYes, .allowsIfYes]
+            return kinds.contains(columns[at].role.kind)
+        }
+        // Text under a general name such as `reason` does not make up for an empty state.
+        let role: StateRole = columns[cell.column].role
+        if role.reasonOfStop == nil, !role.isAboutDelivery, active.contains(where: isState),
+            !cells.contains(where: { isState($0.column) && $0.state.form != .empty })
+        {
+            return false
+        }
         return !options.isStrict
             || !cells.contains { $0.state.isFirm && !columns[$0.column].role.isBareActive }
     }

@@ -52,6 +52,7 @@ DOUBTFUL = {
         '{"email":"STAYS","state":"disabled","email_marketing_consent":null}\n'
         '{"email":"STAYS","state":"enabled","email_marketing_consent":{"state":"subscribed"}}',
         "ignore-column"),
+    "text beside an empty state": ("email,status,reason\nSTAYS,,moved\nLEFT,,spam", "where"),
 }
 
 
