@@ -144,9 +144,12 @@ struct CellState: Equatable, Sendable {
 
     /// Reads a cell of the column `channel`.
     mutating func readChannel(_ cell: Span<UInt8>) {
-        guard StateRole.isAside(cell.string) else { return }
-        let isMessage: Bool = ["sms", "mms", "push", "whatsapp"].contains(CellWord.letters(cell))
-        channel = isMessage ? .other : .unclear
+        let letters: String = CellWord.letters(cell)
+        if ["sms", "mms", "text", "push", "whatsapp"].contains(letters) {
+            channel = .other
+        } else if letters == "inapp" || StateRole.isAside(cell.string) {
+            channel = .unclear
+        }
     }
 
     /// Takes back what a column of this kind cannot say.

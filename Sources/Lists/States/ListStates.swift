@@ -123,7 +123,7 @@ struct ListStates: Sendable {
         column.isPresent = isPresent
         column.skipsNeverSubscribed = options.skipsNeverSubscribed == true
         column.role.isChannel =
-            role.isChannel && wanted.isEmpty && !options.isAudience && !isFullyChosen
+            role.isChannel && wanted.isEmpty && !options.isAudience && !options.takesAll
         if options.isAudience, role.isActivity { column.role.optOutSign = nil }
         if !options.isAudience {
             column.role.reasonOfStop = role.reason(ofStopIn: name)

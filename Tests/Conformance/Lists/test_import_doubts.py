@@ -53,6 +53,7 @@ DOUBTFUL = {
         '{"email":"STAYS","state":"enabled","email_marketing_consent":{"state":"subscribed"}}',
         "ignore-column"),
     "text beside an empty state": ("email,status,reason\nSTAYS,,moved\nLEFT,,spam", "where"),
+    "a channel in the app": ("email,channel\nSTAYS,in_app\nSTAYS,text\nLEFT,email", "only"),
 }
 
 
@@ -124,6 +125,8 @@ def test_a_stream_fails_for_a_row_that_it_held_back(api, tmp_path):
     ("email,channel\nLEFT,sms\nSTAYS,email", "--where channel=sms"),
     ("email,signup_channel\nLEFT,sms", ""), ("email,customer\nLEFT,0\nLEFT,1", "--ref-column 2"),
     ("email,status,channel\nLEFT,unsubscribed,phone\nSTAYS,subscribed,email", ""),
+    ("email,channel,status\nSTAYS,sms,unsubscribed\nLEFT,email,unsubscribed",
+     "--only status=unsubscribed"),
     ("email,active\nSTAYS,true\nLEFT,false", "--no-strict"),
     ("email,status\nLEFT,gold\nLEFT,silver", "--no-strict"),
     ("email,unsubscribed\nSTAYS,\nLEFT,yes", "--where unsubscribed=yes")])
