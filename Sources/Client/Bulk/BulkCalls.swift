@@ -152,18 +152,32 @@ extension QuellClient {
         if let stream, !isExport || copiesToStream || undo != nil {
             scope += [("stream", stream), ("topic", topic)]
         }
-        let dated: [(StaticString, String)] = scope + [("opt_out_dates", "true")]
-        let main: [(StaticString, String)] = piece.hasOtherDates ? scope : dated
-        var answer = try send(piece.addresses, main)
-        answer.accept(piece.spellings.lines, try send(piece.spellings, main))
-        var second: ImportAnswer = try send(piece.objections, dated)
-        second.accept(piece.objectionSpellings.lines, try send(piece.objectionSpellings, dated))
+        var answer = try send(piece.addresses, scope)
+        answer.accept(piece.spellings.lines, try send(piece.spellings, scope))
+        var second: ImportAnswer = try send(piece.objections, scope)
+        second.accept(piece.objectionSpellings.lines, try send(piece.objectionSpellings, scope))
         answer.add(objections: second)
         answer.add(try send(piece.exported, scope))
         return answer
     }
 
+    /// Sends the rows with an opt-out's date apart, since `opt_out_dates` covers a whole request.
     private func send(
+        _ body: PieceBody,
+        _ scope: [(StaticString, String)]
+    ) throws(ClientError) -> ImportAnswer {
+        let rows: Set<Int> = body.optOutDateRows
+        if rows.isEmpty { return try sendWhole(body, scope) }
+        let dated: [(StaticString, String)] = scope + [("opt_out_dates", "true")]
+        var answer: ImportAnswer = try sendWhole(body.subset { rows.contains($0) }, dated)
+        let others: ImportAnswer = try sendWhole(body.subset { !rows.contains($0) }, scope)
+        answer.add(others)
+        answer.refsLeftOut.add(others.refsLeftOut)
+        answer.streams.formUnion(others.streams)
+        return answer
+    }
+
+    private func sendWhole(
         _ body: PieceBody,
         _ scope: [(StaticString, String)]
     ) throws(ClientError) -> ImportAnswer {

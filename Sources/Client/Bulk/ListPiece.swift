@@ -80,6 +80,8 @@ struct PieceBody: Sendable {
     var lines: [Int] = []
     /// Where each row of addresses begins, behind the header.
     private var starts: [Int] = []
+    /// The rows whose date is known to be that of their opt-out.
+    private(set) var optOutDateRows: Set<Int> = []
 
     /// Which of the headers names the columns so far.
     private(set) var width = 0
@@ -112,13 +114,26 @@ struct PieceBody: Sendable {
     }
 
     /// Adds a row of another body of addresses, which had these columns.
-    mutating func append(written row: ArraySlice<UInt8>, line: Int, width: Int) {
+    mutating func append(written row: ArraySlice<UInt8>, line: Int, width: Int, isDated: Bool) {
         widen(to: width)
-        begin(line)
+        begin(line, isDated: isDated)
         bytes.append(contentsOf: row)
     }
 
-    private mutating func begin(_ line: Int) {
+    /// Some rows of a body of addresses, chosen by their numbers.
+    func subset(where isKept: (Int) -> Bool) -> PieceBody {
+        var kept: PieceBody = .addresses()
+        for row in lines.indices where isKept(row) {
+            let text: ArraySlice<UInt8> = bytes[place(of: row)]
+            let isDated: Bool = optOutDateRows.contains(row)
+            kept.append(written: text, line: lines[row], width: width, isDated: isDated)
+        }
+        return kept
+    }
+
+    /// With `isDated`, the row joins `optOutDateRows`.
+    private mutating func begin(_ line: Int, isDated: Bool) {
+        if isDated { optOutDateRows.insert(lines.count) }
         lines.append(line)
         starts.append(bytes.count - PieceBody.headers[width].count)
     }
@@ -159,8 +174,6 @@ public struct ListPiece: Sendable {
     public internal(set) var skipped = LeftOut()
     /// Rows that only a guess would suppress; they are not sent.
     var doubtfulCount: Int = 0
-    /// A row of `addresses` has a date that is not known to be that of its opt-out.
-    var hasOtherDates: Bool = false
     /// Rows whose date could not be read; the person is sent without it.
     public internal(set) var datesLeftOut = LeftOut()
     /// Rows whose reason could not be read; the person is sent without it.
@@ -272,7 +285,6 @@ extension ListPiece {
         } else if row.isAlternative {
             spellings.append(row, text)
         } else {
-            if row.createdAtMillis != nil, !row.isOptOutDate { hasOtherDates = true }
             addresses.append(row, text)
         }
     }
@@ -280,7 +292,7 @@ extension ListPiece {
 
 extension PieceBody {
     fileprivate mutating func append(_ row: ListRow, _ text: Span<UInt8>) {
-        begin(row.line)
+        begin(row.line, isDated: row.isOptOutDate)
         bytes.append(field: text.extracting(row.address))
         if let scope = row.scope {
             widen(to: 3)

@@ -77,7 +77,7 @@ public struct ListSorter: ~Copyable {
     private var fileBytes: Int = 0
     /// Of each bucket: where its chunks lie, and the rows behind them.
     ///
-    /// A row is line u64 | columns u8 | length u32 | its bytes.
+    /// A row is line u64 | columns u7 | has an opt-out date u1 | length u32 | its bytes.
     private var chunks: [[Range<Int>]] = Array(repeating: [], count: 256)
     private var buffers: [[UInt8]] = Array(repeating: [], count: 256)
     /// What is given out now.
@@ -88,7 +88,6 @@ public struct ListSorter: ~Copyable {
     /// What was left out of the rows that are held; the first of them take it along.
     private var datesLeftOut: LeftOut = LeftOut()
     private var reasonsLeftOut: LeftOut = LeftOut()
-    private var hasOtherDates: Bool = false
 
     /// Why no more rows are held back; nil while they are.
     public private(set) var obstacle: String?
@@ -108,7 +107,6 @@ public struct ListSorter: ~Copyable {
     /// Takes the plain rows of a piece, each into its bucket; returns the others.
     public mutating func hold(_ piece: ListPiece, buckets: [UInt8]) -> ListPiece {
         guard obstacle == nil else { return piece }
-        if piece.hasOtherDates { hasOtherDates = true }
         let rows = piece.addresses
         var isHeld = [Bool](repeating: false, count: rows.lines.count)
         var next = 0
@@ -116,8 +114,9 @@ public struct ListSorter: ~Copyable {
             let bucket = Int(buckets[next])
             next += 1
             isHeld[row] = true
+            let dated: UInt8 = rows.optOutDateRows.contains(row) ? 1 : 0
             buffers[bucket].append(bigEndian: UInt64(rows.lines[row]))
-            buffers[bucket].append(UInt8(rows.width))
+            buffers[bucket].append(UInt8(rows.width) << 1 | dated)
             buffers[bucket].append(bigEndian: UInt32(place.count))
             buffers[bucket].append(contentsOf: rows.bytes[place])
         }
@@ -125,11 +124,7 @@ public struct ListSorter: ~Copyable {
             write(bucket)
         }
         var rest = piece
-        rest.addresses = .addresses()
-        for row in rows.lines.indices where !isHeld[row] {
-            let bytes = rows.bytes[rows.place(of: row)]
-            rest.addresses.append(written: bytes, line: rows.lines[row], width: rows.width)
-        }
+        rest.addresses = rows.subset { !isHeld[$0] }
         if rest.count == 0 {
             datesLeftOut.add(piece.datesLeftOut)
             reasonsLeftOut.add(piece.reasonsLeftOut)
@@ -155,7 +150,6 @@ public struct ListSorter: ~Copyable {
     /// The next rows, once all are held; nil behind the last.
     public mutating func next() throws(ListFault) -> ListPiece? {
         var piece = ListPiece()
-        piece.hasOtherDates = hasOtherDates
         swap(&piece.datesLeftOut, &datesLeftOut)
         swap(&piece.reasonsLeftOut, &reasonsLeftOut)
         while piece.addresses.lines.count < ListReader.pieceRowsCount {
@@ -163,11 +157,12 @@ public struct ListSorter: ~Copyable {
             let bytes = chunk
             do throws(DecodeError) {
                 let line = Int(try cursor.u64(bytes.span))
-                let width = Int(try cursor.u8(bytes.span))
+                let form = Int(try cursor.u8(bytes.span))
                 let count = Int(try cursor.u32(bytes.span))
                 try cursor.skip(count, of: bytes.span)
                 let row = bytes[(cursor.offset - count)..<cursor.offset]
-                piece.addresses.append(written: row, line: line, width: width)
+                let isDated: Bool = form & 1 == 1
+                piece.addresses.append(written: row, line: line, width: form >> 1, isDated: isDated)
             } catch { throw ListFault(description: "\(folder): the sorted rows are damaged") }
         }
         return piece.count > 0 ? piece : nil

@@ -171,6 +171,15 @@ def test_only_the_date_of_an_opt_out_yields_to_a_consent(cluster, api, columns, 
     assert decisions(api, *people) == [decision] * 3 + ["deny"]
 
 
+@pytest.mark.parametrize("flags", [[], ["--sort-behind", "0"]])
+def test_each_row_has_its_own_kind_of_date(cluster, api, flags):
+    dates = {resubscribed(api): name for name in ("unsubscribed_at", "created_at")}
+    text = "".join(json.dumps({"email": who, name: "2020-01-01"}) + "\n"
+                   for who, name in dates.items())
+    run(cluster, "import", "-", *NEWS, "--all", *flags, stdin=text)
+    assert decisions(api, *dates) == ["allow", "deny"]
+
+
 def test_a_wildcard_is_rejected(cluster, api):
     star, other = "*@star.example", address()
     assert "--domain " in run(cluster, "suppress", star, *NEWS, code=64).stderr
