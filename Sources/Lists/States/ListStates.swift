@@ -251,15 +251,22 @@ struct ListStates: Sendable {
         return result
     }
 
-    /// Whether `date` is in the only column that dates an opt-out in the row that was judged last.
+    /// Whether `date` is in the only column that dates the stops of the row that was judged last.
     func isOptOutDate(_ date: Range<Int>, in row: RowCells) -> Bool {
-        var found: Range<Int>?
+        var found: Cell?
         for cell in cells where columns[cell.column].role.kind == .stopDate {
             if columns[cell.column].role.isAboutDelivery { continue }
             if found != nil { return false }
-            found = cell.place
+            found = cell
         }
-        return found.map { row.text[$0] == row.text[date] } ?? false
+        guard let found, row.text[found.place] == row.text[date] else { return false }
+        return cells.allSatisfy { !stops($0) || isDate(found, of: $0) }
+    }
+
+    /// Whether a date's column is about the same stop; `suppressed_at` may precede an unsubscribe.
+    func isDate(_ date: Cell, of stop: Cell) -> Bool {
+        let dated: Reason = columns[date.column].role.reasonOfStop ?? .imported
+        return (stop.state.reason ?? columns[stop.column].role.reasonOfStop ?? dated) == dated
     }
 
     /// Whether a condition or a recognized value has decided the current row.

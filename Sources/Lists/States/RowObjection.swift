@@ -17,7 +17,7 @@ struct RowObjection {
     let place: Range<Int>
     /// The reasons that the names of the objecting columns give.
     let reasonsOfColumns: [Reason?]
-    /// Where the dates of the row's objections are.
+    /// Where the dates of that objection are.
     let dates: [Range<Int>]
 }
 
@@ -38,11 +38,12 @@ extension ListStates {
         }
         guard let strongest else { return nil }
         let all: [Cell] = cells.filter(isObjection)
+        let dates: [Cell] = all.filter { columns[$0.column].role.kind == .stopDate }
         return RowObjection(
             reason: reason(ofObjection: strongest),
             place: strongest.place,
             reasonsOfColumns: all.map { columns[$0.column].role.reasonOfStop },
-            dates: all.filter { columns[$0.column].role.kind == .stopDate }.map(\.place)
+            dates: dates.filter { isDate($0, of: strongest) }.map(\.place)
         )
     }
 

@@ -159,6 +159,7 @@ def resubscribed(api):
     ("unsubscribed_at,bounced_at", "2020-01-01,", "allow"),
     ("name,created_at", "Ann,2020-01-01", "deny"),
     ("status,bounced_at", "unsubscribed,2020-01-01", "deny"),
+    ("status,suppressed_at", "unsubscribed,2020-01-01", "deny"),
     ("opted_out_at,unsubscribed_at", "2020-01-01,2021-01-01", "deny"),
     ("stream,topic,reason,since", "marketing,news,unsubscribe,2020-01-01T09:00:00.000Z", "deny")])
 def test_only_the_date_of_an_opt_out_yields_to_a_consent(cluster, api, columns, cells, decision):
