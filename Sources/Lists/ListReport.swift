@@ -88,6 +88,8 @@ extension StateColumn {
     /// Whether a value of an ambiguous column probably means opt-out.
     fileprivate func isLikelyOptOut(_ value: Value) -> Bool {
         let state: CellState = value.state
+        // These have their own option, which a condition would overrule.
+        if state.isNeverSubscribed || state.isNotSubscribed && findings.hasLeft { return false }
         if value.isOptOutSign || state.verdict == .stop { return true }
         if role.kind == .hint { return false }
         if state.form == .date { return state.verdict != .nothing }

@@ -262,6 +262,8 @@ def test_a_doubtful_audience_allows_nobody(cluster, tmp_path):
 @pytest.mark.parametrize("template, advice, wrong", [
     ("email,status,channel\nSTAYS,,phone\nSTAYS,subscribed,email", "--where", "--only"),
     ("email,event\nSTAYS,open\nLEFT,unsubscribe\nSTAYS,delivered", "event=unsub", "event=open"),
+    ("email,status\nSTAYS,subscribed\nSTAYS,pending\nSTAYS,non-subscribed",
+     "--skip-never-subscribed", "status=non-subscribed"),
 ])
 def test_the_advice_suppresses_no_subscriber(cluster, tmp_path, template, advice, wrong):
     said = run(cluster, "import", People(template, tmp_path).file, *NEWS, code=64).stderr
