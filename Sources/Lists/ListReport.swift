@@ -222,7 +222,9 @@ extension ListStates {
         let open: [Int] = active.filter(needsChoice(column:))
         let selected: [Int] = open.filter { !isLikelyUnrelated(column: $0) }
         guard selected.isEmpty else {
-            return selected.contains { columns[$0].values.allSatisfy(columns[$0].isLikelyOptOut) }
+            return selected.map { columns[$0] }.contains {
+                $0.findings.cellsCount >= rowsCount && $0.values.allSatisfy($0.isLikelyOptOut)
+            }
         }
         return !isChosen && !options.hasSubscribers
             && !active.contains { !open.contains($0) && columns[$0].findings.hasAllow }
@@ -371,10 +373,10 @@ extension ListStates {
             }
         }
         if unselectedCount > 0, !columns.contains(where: \.selectsAllowing) {
+            let dashes: String = options.namesParameters ? "" : "--"
             found.append(
                 "\(rows(unselectedCount)) with a value that usually means that mail must stop did "
-                    + "not match \(options.spelled("only", "...")); "
-                    + "\(options.spelled("where", "...")) takes such rows for opt-outs too"
+                    + "not match `\(dashes)only`; `\(dashes)where` takes such rows for opt-outs too"
             )
         }
         return found
@@ -461,7 +463,7 @@ extension PeopleReader {
                 + "after a consent is skipped too. Export NDJSON from release 0.6.0 or later"
         )
         let asRules: String =
-            "`*@example.com` blocks its whole domain, unless the row's reason is other than "
+            "an address that begins with `*@` blocks its whole domain if the row's reason is "
             + "import, unsubscribe, manual or legal; any other pattern is one literal mailbox"
         warn(wildcards, states.options.takesDomainRules ? asRules : ListAddress.wildcardWarning)
         return report

@@ -324,7 +324,11 @@ extension ImportProgress {
             let start: String = what.count == 1 ? "" : ", the first at this line"
             note("\(file):\(what.line): \(rows) \(outcome)\(start): \(why)")
         }
-        say(skipped, "skipped", "the row shows no opt-out, or its suppression has ended")
+        say(
+            skipped,
+            "skipped",
+            "the row shows no opt-out from email, or one that has ended or precedes a consent"
+        )
         say(resubscribed, "skipped (counted above)", "the recipient resubscribed later")
         say(
             beforeConsent,

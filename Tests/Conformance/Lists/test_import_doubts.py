@@ -264,6 +264,8 @@ def test_a_doubtful_audience_allows_nobody(cluster, tmp_path):
     ("email,event\nSTAYS,open\nLEFT,unsubscribe\nSTAYS,delivered", "event=unsub", "event=open"),
     ("email,status\nSTAYS,subscribed\nSTAYS,pending\nSTAYS,non-subscribed",
      "--skip-never-subscribed", "status=non-subscribed"),
+    ('{"email":"STAYS"}\n{"email":"LEFT","unsubscribed":true}', "unsubscribed=true",
+     "That suppresses every row"),
 ])
 def test_the_advice_suppresses_no_subscriber(cluster, tmp_path, template, advice, wrong):
     said = run(cluster, "import", People(template, tmp_path).file, *NEWS, code=64).stderr
@@ -289,3 +291,14 @@ def test_an_objection_among_tags_or_notes(cluster, tmp_path, template):
     people = People(template, tmp_path)
     done = run(cluster, "check", "--file", people.file, *NEWS, code=1)
     assert done.stdout == f"allow\t{people.stays[0]}\ndeny\t{people.left[0]}\tlist\n"
+
+
+def test_the_notes_describe_the_rows(cluster):
+    text = f"email,channel,status\n{address()},sms,spam\n{address()},email,spam\n"
+    said = run(cluster, "import", "-", *NEWS, "--only", "status=spam", stdin=text).stderr
+    assert "1 row skipped: the row shows no opt-out from email" in said
+    said = run(cluster, "import", "-", *NEWS, "--only", "channel=email", stdin=text).stderr
+    assert "did not match `--only`; `--where` takes" in said
+    said = run(cluster, "import", "-", *NEWS, "--domain-rules", "--dry-run",
+               stdin="*@star.example\n").stderr
+    assert "whole domain" in said and "example.com" not in said
