@@ -54,7 +54,7 @@ struct CSVLayout: Sendable {
         separator = table.separator
         reading.separator = separator
         guard let first = table.rows.firstIndex(where: { !$0.isBlank }) else { throw .empty }
-        let header = try findHeader(sample, table, from: first, column)
+        let header = try findHeader(sample, table, from: first, options)
         let body = header.map { $0 + 1 } ?? first
         columnsCount = table.rows[header ?? first].fields.count
         roles = [CellRole?](repeating: nil, count: columnsCount)
@@ -179,8 +179,9 @@ struct CSVLayout: Sendable {
         _ sample: Span<UInt8>,
         _ table: CSVTable,
         from first: Int,
-        _ column: String?
+        _ options: ListOptions
     ) throws(RowFault) -> Int? {
+        let column: String? = options.column
         var best: Int?
         var bestCount = 0
         var seen = 0
@@ -189,7 +190,11 @@ struct CSVLayout: Sendable {
             let row = table.rows[at]
             if seen == ListLimits.titleRows { break }
             seen += 1
-            if row.fields.contains(where: { table.kinds[$0].isPeople }) {
+            // `@example.org` is no title, but an opt-out that an import must reject by its line.
+            let text: String =
+                row.fields.count == 1 ? table.name(sample, row.fields.lowerBound) : ""
+            let isDomain: Bool = !options.isAudience && text.hasPrefix("@") && text.contains(".")
+            if isDomain || row.fields.contains(where: { table.kinds[$0].isPeople }) {
                 // Above people there may be a line of text that nobody knows.
                 return best ?? table.headerBelow(at, in: sample) ?? (at > first ? last : nil)
             }

@@ -192,6 +192,12 @@ def test_a_wildcard_is_rejected(cluster, api):
     assert records(api, star) == [("marketing", "news", "hard_bounce")]
 
 
+def test_a_domain_above_the_addresses_is_no_title(cluster, api, tmp_path):
+    people = People("@corp.example\n@firm.example\nLEFT", tmp_path)
+    said = run(cluster, "import", people.file, *NEWS, code=65).stderr
+    assert "list:1: " in said and "list:2: " in said and people.denied(api) == people.left
+
+
 def test_a_rejected_opt_out_fails_the_request(api, client):
     kept = address()
     text = "email,stream,topic,reason,since,until\n" + "".join(

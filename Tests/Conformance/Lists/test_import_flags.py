@@ -50,7 +50,7 @@ def test_what_is_stored(cluster: Cluster, api: Api, name: str) -> None:
     ("email,reason\nLEFT,do not contact", "stream=*", "stops only marketing mail"),
     ("email,expires_at\nLEFT,2020-03-01", "stream=marketing", "end date is not kept"),
     ("email,do_not_contact\nLEFT,true", "stream=*", "stops only marketing mail"),
-    ("@corp.example\n@firm.example\nLEFT", "stream=marketing", "2 rows, starting at line 1: skip"),
+    ("corp.example\nfirm.example\nLEFT", "stream=marketing", "2 rows, starting at line 1: skip"),
     ("corp.example\nemail\nLEFT", "stream=marketing", "looks like an address or a domain"),
     (*FLAGGED["topics for all mail"][:2], "topics are not kept"),
     (*FLAGGED["topics for all mail in JSON"][:2], "topics are not kept"),
