@@ -80,6 +80,12 @@ package struct LinkPage {
         return noted.dressed(for: tenant, call, page: self)
     }
 
+    /// Whether a form leaves a marketing stream as a whole, by unticking every box of this page.
+    package func leavesStream(_ form: Form, unticking unticked: [TopicID]) -> Bool {
+        streamClass == .marketing && form.value(of: "had") != nil && form.value(of: "send") == nil
+            && !topics.isEmpty && topics.allSatisfy { unticked.contains($0.id) }
+    }
+
     /// The sentences that would misname this page's mail, or offer a choice that it lacks.
     func wordings(for call: Call) -> [PageWording] {
         let scope: Scope = claims.scope

@@ -169,6 +169,9 @@ package struct ManageRoute {
             change.unwanted += stoppedTopics(in: form, link).filter {
                 !ticks.added.contains($0) && !ticks.cleared.contains($0)
             }
+            if self.page(link, call, nil).leavesStream(form, unticking: change.unwanted) {
+                change.unwanted = [.any]
+            }
             guard resubscribes, !ticks.added.isEmpty, !change.unwanted.contains(.any) else { break }
             try worker.requireContact()
             known = try worker.completeRecords(of: person)

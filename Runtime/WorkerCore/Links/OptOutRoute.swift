@@ -117,6 +117,10 @@ package struct OptOutRoute {
             return undo(call, token, described, tenant, exchange, into: &answer)
         // A form from before the stream became essential.
         case .choose(.topics) where described.page.isEssential: outcome = .confirmed
+        case .choose(.topics(let unticked)) where described.leavesStream(call, unticking: unticked):
+            outcome = .chosen
+            isPreferences = true
+            own = [.suppress(Scope(stream: claims.scope.stream, topic: .any), .unsubscribe)]
         case .choose(let choice):
             let chosen = effects(of: choice, described, tenant)
             isPartial = namesNewerTopic(choice, call, described)
@@ -363,6 +367,11 @@ final class Described {
     var claims: TokenClaims { page.claims }
     /// What the preferences page offers.
     var topics: [TopicChoice] { page.topics }
+
+    func leavesStream(_ call: Call, unticking unticked: [TopicID]) -> Bool {
+        guard let form = Intent.read(call.body, call.contentType) else { return false }
+        return page.leavesStream(form, unticking: unticked)
+    }
 
     /// Every topic that a form can stop: it may be hidden or deleted since the page was shown.
     var known: [TopicChoice] {

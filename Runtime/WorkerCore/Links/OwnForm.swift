@@ -169,10 +169,10 @@ private final class FeedbackWrite: Waiting {
         let stream: StreamID = claims.scope.stream
         let topics: [TopicID] =
             tenant.streams.first { $0.id == stream }?.topics.all.map(\.id) ?? []
-        let scopes: [Scope] =
-            [claims.scope] + topics.map { Scope(stream: stream, topic: $0) } + [.tenant]
-        var keys: [MarkKey] = scopes.map { tenant.resolve(.left, in: $0).key(of: claims.person) }
         let whole: Scope = Scope(stream: stream, topic: .any)
+        let scopes: [Scope] =
+            [claims.scope] + topics.map { Scope(stream: stream, topic: $0) } + [whole, .tenant]
+        var keys: [MarkKey] = scopes.map { tenant.resolve(.left, in: $0).key(of: claims.person) }
         keys.append(MarkKey(person: claims.person, scope: whole, reason: .pause))
         var best: (key: MarkKey, millis: UInt64)?
         for key in keys {

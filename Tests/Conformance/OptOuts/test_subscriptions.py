@@ -268,6 +268,36 @@ def test_a_manage_page_records_ticked_and_unticked_topics(api, node):
     assert (stops["news"], stops["offers"]) == ([], ["unsubscribe", "import"])
 
 
+@pytest.mark.parametrize("is_managed", [False, True])
+def test_unticking_every_box_leaves_the_stream(fresh, is_managed):
+    """Hidden and later topics stop too, until the undo. Who keeps a box stops only the others."""
+    cluster, (left, stayed, earlier) = fresh(), (address() for _ in range(3))
+    api = Api(cluster.node)
+    add_topic(cluster, "partners")
+    run(cluster, "topic", "set", "partners", "--stream", "marketing", "--hidden")
+
+    def path(who):
+        return manage_path(api, who) if is_managed else f"/u/{api.token(who)}?preferences"
+    api.suppress(earlier, topic="offers")
+    pages = {who: save(cluster.node, path(who), without=boxes) for who, boxes in (
+        (left, ["news", "offers"]), (stayed, ["offers"]), (earlier, ["news"]))}
+    add_topic(cluster, "events")
+    assert [allowed(read(api, who)) for who in pages] == [
+        set(), {"news", "partners", "events"}, set()]
+    assert [(one["stream"], one["topic"]) for one in api.marks(left)] == [("marketing", "*")]
+    undo = re.search(r'name="undo" value="([^"]+)"', pages[left].text)[1]
+    call(cluster.node.http, "POST", path(left), f"undo={undo}", {"Content-Type": FORM})
+    assert len(allowed(read(api, left))) == 4
+
+
+def test_unticking_every_box_of_a_transactional_stream_stops_only_those(api, node):
+    """Its mail without a box, such as a password reset, continues."""
+    reader = address()
+    token = api.token(reader, stream="transactional", topic="receipts")
+    assert save(node, f"/u/{token}?preferences", without=["receipts"]).status == 200
+    assert [one["topic"] for one in api.marks(reader)] == ["receipts"]
+
+
 def test_a_node_that_cannot_resubscribe_stores_the_forms_opt_outs(four):
     """A cache node has no records to resubscribe from."""
     reader, api = address(), Api(four.node)

@@ -115,8 +115,8 @@ def save_topics(tenant, step, path, source):
               if state != "disabled" and (state == "checked") != (topic == toggled)]
     form = [("choice", "topics"), *(("send", boxes[topic][0]) for topic in ticked),
             *re.findall(r'name="(had|off)" value="(\w*)"', page)]
-    stopped = [Record(step.who, "m", topic, "unsubscribe") for topic in boxes
-               if topic not in ticked]
+    unticked = [topic for topic in boxes if topic not in ticked] if ticked else ["*"]
+    stopped = [Record(step.who, "m", topic, "unsubscribe") for topic in unticked]
     press(tenant, step.voter, path, form, stopped, source)
     for topic in ticked:
         if not boxes[topic][1]:
