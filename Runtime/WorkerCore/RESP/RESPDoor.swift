@@ -190,6 +190,7 @@ extension RESPCommands {
         into replies: inout RESPReplies
     ) -> Disposition {
         var drafts: [Draft] = []
+        var repeats: [Draft] = []
         var staged = 0
         var addresses: [MarkKey: [UInt8]] = [:]
         var fresh: Set<MarkKey> = []
@@ -209,20 +210,40 @@ extension RESPCommands {
                 let count: Int = try added(keys, &fresh)
                 owed.append(keys.count == words.count - 1 ? .added(count) : .addedInPart)
                 staged += keys.count
-                drafts.append(draft(record, keys.map(\.person)))
+                // Only a write of its own keeps the date of an earlier block, and a cache node
+                // cannot tell who has one.
+                var new: [Person] = []
+                for member in keys {
+                    if worker.cache == nil, fresh.contains(member) {
+                        new.append(member.person)
+                    } else {
+                        repeats.append(draft(record, [member.person]))
+                    }
+                }
+                if !new.isEmpty { drafts.append(draft(record, new)) }
                 addresses.merge(spellings) { _, later in later }
             } catch { owed.append(.denied(error)) }
         }
         let waiting = PendingWrite.Answer.resp(owed)
-        guard !drafts.isEmpty else {
+        guard staged > 0 else {
             WriteOutcome.refused(.busy).write(waiting, into: &replies)
             return .answered
         }
         let caller = Caller(door: .resp, exchange: exchange)
         let named = worker.drafts(naming: addresses.map { (key: $0.key, ref: $0.value) }, tenant)
-        drafts.insert(contentsOf: named, at: 0)
-        writes.send(drafts, policy: .strict, caller: caller, pending: waiting)
+        send(named + drafts + repeats, for: caller, waiting)
         return .later
+    }
+
+    /// With their addresses, the members can exceed one request; the rest then follows in another.
+    private func send(_ drafts: [Draft], for caller: Caller, _ waiting: PendingWrite.Answer) {
+        let first: [Draft] = Array(drafts.prefix(Cluster.Limits.changesPerWriteCount))
+        let rest: [Draft] = Array(drafts.dropFirst(first.count))
+        let next: PendingWrite.Answer = .step(undoing: []) { [unowned self] outcome in
+            if case .durable = outcome { return self.send(rest, for: caller, waiting) }
+            _ = self.worker.resp?.complete(caller.exchange) { outcome.write(waiting, into: &$0) }
+        }
+        writes.send(first, policy: .strict, caller: caller, pending: rest.isEmpty ? waiting : next)
     }
 
     /// One write for all members; a list where that is smaller.

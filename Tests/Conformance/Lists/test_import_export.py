@@ -9,7 +9,7 @@ from datetime import datetime, timezone
 import pytest
 
 from api import FORM, Api, problem
-from cluster import DEADLINE, address, quell, split
+from cluster import DEADLINE, address, outlast, quell, split
 
 CSV, NDJSON = "text/csv", "application/x-ndjson"
 PLACE = "/v1/import?stream=marketing&topic=news"
@@ -352,6 +352,26 @@ def test_batch_of_ten_thousand(api):
     results = api.check_many(readers)
     assert [r["decision"] for r in results] == [
         "deny" if n % 5 == 0 else "allow" for n in range(10_000)]
+
+
+@pytest.mark.parametrize("count, at_cache", [(2, False), (2, True), (1_024, False)])
+def test_a_repeated_sadd_keeps_the_date(fresh, count, at_cache):
+    """Also at a cache node, and where the stored addresses exceed one request."""
+    import redis
+    cluster = fresh(caches=int(at_cache))
+    assert quell("addresses", "on", "--cluster", cluster.file).returncode == 0
+    api, readers = Api(cluster.node), [address() for _ in range(count)]
+    first, second = (
+        redis.Redis(*split(node.resp), username="demo", password=cluster.api_key)
+        for node in (cluster.node, cluster.caches[0] if at_cache else cluster.node))
+    first.sadd("marketing:news", *readers[1:])
+    before = api.marks(readers[-1])[0]
+    outlast(1)
+    second.sadd("marketing:news", *readers)
+    after = api.marks(readers[-1])[0]
+    assert after["since"] == before["since"] < api.marks(readers[0])[0]["since"]
+    history = api.ok("GET", f"/v1/history?address={readers[-1]}")["history"]
+    assert max(one["at"] for one in history) > before["since"]
 
 
 def test_large_sadd(fresh):
