@@ -51,10 +51,11 @@ struct HandedMail {
 package final class InboundMailService: LMTPService {
     let worker: WorkerContext
     private let writes: WriteQueue
-    private let desk: MailCoordinator
+    let desk: MailCoordinator
     private let door: LoopDoor
     /// Mails that are being read, or whose suppressions are being written.
     private var letters: [Exchange: HandedMail] = [:]
+    var round: ReviewRound = ReviewRound()
 
     package init(worker: WorkerContext, writes: WriteQueue, desk: MailCoordinator, door: LoopDoor) {
         self.worker = worker

@@ -9,6 +9,8 @@ enum Limits {
     static let failedMailsCount = 4_096
     /// Messages in the review folder: 1 GiB at most, so that strangers cannot fill the disk.
     static let reviewMailsCount = 4_096
+    /// Nanoseconds, twice a second, in which their authors are looked up: 0.2 % of one thread.
+    static let reviewSliceNanos: UInt64 = 1_000_000
     /// Mails that one process reads: what the library may forget to free stays small.
     static let mailsPerChildCount = 10_000
     /// Bytes between a node and that process: a mail as the listener keeps it, and its envelope.

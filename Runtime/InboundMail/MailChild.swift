@@ -72,7 +72,7 @@ struct MailChild {
         if first?.isEmpty == true { complaint = nil } else { end() }
     }
 
-    private mutating func end() {
+    mutating func end() {
         guard let process else { return }
         close(process.toChild)
         close(process.fromChild)

@@ -39,13 +39,17 @@ package final class MailCoordinator: Sendable {
     private let bell = DispatchSemaphore(value: 0)
     private let log: NodeLog
     private let review: ReviewFolder
-    private let reviews: DispatchQueue = DispatchQueue(label: "review")
+    let reviewed: ReviewIndex
+    private let reviews: DispatchQueue
     /// The mails in that queue.
     private let reviewsCount: Mutex<Int> = Mutex(0)
 
     package init(log: NodeLog, review: ReviewFolder) {
         self.log = log
         self.review = review
+        let queue: DispatchQueue = DispatchQueue(label: "review")
+        reviews = queue
+        reviewed = ReviewIndex(review, on: queue, log: log)
     }
 
     /// Leaves a mail; false when too many wait.

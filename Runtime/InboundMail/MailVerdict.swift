@@ -116,7 +116,7 @@ extension InboundMailService {
         sealed(MailPlace.mailbox(of: recipient)) != nil || !quoted(in: reading).isEmpty
     }
 
-    private func sealed(_ mailbox: [UInt8]) -> MailClaims? {
+    func sealed(_ mailbox: [UInt8]) -> MailClaims? {
         guard let id = SealedMailbox.key(of: mailbox) else { return nil }
         do { return try claims(of: mailbox, id) } catch { return nil }
     }
@@ -223,7 +223,7 @@ extension InboundMailService {
     }
 
     /// Who the author is to a tenant.
-    private func author(_ reading: MailReading, _ id: TenantID) -> Person? {
+    func author(_ reading: MailReading, _ id: TenantID) -> Person? {
         let address = reading.author
         guard let tenant = worker.catalog.tenant(id),
             let recipient = worker.recipient(address.span, tenant)

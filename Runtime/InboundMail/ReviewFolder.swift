@@ -1,11 +1,12 @@
 // The Maildir that holds the mail which Quell could not understand, for a person to read.
 //
-// The node acknowledges a message only after its file and the directory entry are on disk. The
-// node never deletes a message. When the folder is full, the mail server keeps further ones.
+// The node acknowledges a message only after its file and the directory entry are on disk. Only
+// an erasure deletes a message. When the folder is full, the mail server keeps further ones.
 
 import Disk
 import Foundation
 import Glibc
+import Mail
 import Servers
 
 /// Why a message was not stored.
@@ -34,6 +35,44 @@ package struct ReviewFolder: Sendable {
                 draft: "\(path)/tmp/\(name)"
             )
         } catch { throw ReviewError(text: error.description) }
+    }
+
+    /// The files of all messages; none while the folder cannot be listed.
+    func paths() -> [String] {
+        ["\(path)/new", "\(path)/cur"].flatMap { (folder: String) -> [String] in
+            let names: [String]? = try? FileManager.default.contentsOfDirectory(atPath: folder)
+            return (names ?? []).map { "\(folder)/\($0)" }
+        }
+    }
+
+    /// Reads what `store` wrote; a foreign file has no author, and an unreadable one gives nil.
+    static func read(_ path: String, with reader: inout MailChild) -> ReviewedMail? {
+        guard let attributes = try? FileManager.default.attributesOfItem(atPath: path),
+            let stored = attributes[.modificationDate] as? Date,
+            let data = FileManager.default.contents(atPath: path)
+        else { return nil }
+        let bytes: [UInt8] = Array(data)
+        var mail: ReviewedMail = ReviewedMail(path: path)
+        mail.storedMillis = UInt64(max(stored.timeIntervalSince1970, 0) * 1_000)
+        var sender: [UInt8] = []
+        for line in bytes.split(separator: 0x0a) {
+            func value(after name: String) -> [UInt8]? {
+                line.starts(with: name.utf8) ? Array(line.dropFirst(name.utf8.count)) : nil
+            }
+            if let text = value(after: "Return-Path: <") { sender = Array(text.dropLast()) }
+            if let text = value(after: "Delivered-To: ") { mail.recipients.append(text) }
+            guard let cause = value(after: "X-Quell-Review: ") else { continue }
+            let content: [UInt8] =
+                Array(bytes[line.endIndex...].dropFirst().prefix(LMTPServer.contentBytes))
+            if !cause.starts(with: "unreadable".utf8),
+                let reading = reader.read(content, isFromNobody: sender.isEmpty)
+            {
+                mail.reading = reading
+            }
+            if mail.reading.author.isEmpty { mail.reading.author = sender }
+            return mail
+        }
+        return ReviewedMail(path: path)
     }
 
     /// Creates the folders if necessary, and returns the number of messages.

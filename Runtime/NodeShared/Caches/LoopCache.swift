@@ -254,6 +254,13 @@ package final class LoopCache {
         step(.scan(ticket, queries, positions: [0], wantsReasons: true), now)
     }
 
+    /// Gets a recipient's records for `mark`; calls `then` later, and only if they were missing.
+    package func fetch(_ person: Person, then: @escaping () -> Void) {
+        let now: Instant = clock.instant
+        let query: Query = Query(person: person, stream: .any, topic: .any, streamClass: .marketing)
+        if hit(query, now: now) == nil { lookUp(CacheMiss(query, { _ in then() }), now) }
+    }
+
     /// Resumes the checks whose answers have arrived.
     package func resumeMisses() {
         guard !readyMisses.isEmpty else { return }

@@ -394,6 +394,7 @@ final class ServingLoop: Turn {
         http.checks.refuseUncounted(now: running)
         inbound.resumeMails()
         inbound.refuseOverdueMails(now: running)
+        inbound.eraseReviewedMails()
         http.forgetFinishedRequests()
         http.reviewRunningRequests()
         http.jobs.refuseOverdue(now: running)

@@ -1,6 +1,7 @@
 """Docs/sending/inbound-mail.md and bounces.md: the effect of each kind of bounce and reply."""
 
 import base64
+import contextlib
 import json
 import os
 import re
@@ -13,6 +14,7 @@ import pytest
 from api import Api
 from cluster import DEADLINE, ROOT, Cluster, Node, address, eventually
 from mails import bounce, hand
+from subscriber import run
 
 DOMAIN = "m.example.com"
 HARD, SOFT = {"hard_bounce"}, {"soft_bounce"}
@@ -236,6 +238,46 @@ def test_a_mail_that_crashes_the_parser(node: Node) -> None:
     eventually(lambda: "the mail parser crashed" in node.log.read_text(), "it is logged")
     assert deliver(node, mail, sender="a@example.org", mailto=True) == {"unsubscribe"}
     assert sum(b"X-Quell-Review: unreadable\nFrom: a:a:" in kept for kept in stored(node)) == 1
+
+
+def test_an_erasure_deletes_its_authors_replies(fresh: Callable[..., Cluster]) -> None:
+    """On a voter, a cache node and a node that was off; others' and later replies stay."""
+    cluster = fresh("--mail-domain", DOMAIN, nodes=3, caches=1)
+    run(cluster, "tenant", "add", "other")
+    erased, kept, last = address(), address(), address()
+    link = Api(cluster.node).links([erased])[0]
+    nodes = [cluster.node, cluster.nodes[2], cluster.caches[0]]
+
+    def send(node: Node, author: str, to: str, text: str) -> None:
+        mail = f"From: Reader <{author}>\nSubject: Re: News\n\nWho are you?\n{text}\n"
+        assert hand(node, mail, to, sender="relay@example.org") == [250]
+
+    def remain(node: Node, *endings: str) -> None:
+        def texts() -> list[str] | None:
+            with contextlib.suppress(FileNotFoundError):
+                return sorted(one.read_text().split()[-1] for one in node.data.glob("review/*/*"))
+            return None
+        eventually(lambda: texts() == sorted(endings), f"the folder of {node.name}")
+
+    for node in nodes:
+        send(node, erased, f"demo=marketing/news@{DOMAIN}", "read")
+        file, = node.data.glob("review/new/*")
+        file.rename(node.data / "review" / "cur" / f"{file.name}:2,S")
+        send(node, erased, link["return_path"], "returned")
+        send(node, erased, f"replies@{DOMAIN}", f"> {link['url']}")
+        send(node, erased, f"other=marketing@{DOMAIN}", "elsewhere")
+        send(node, kept, f"replies@{DOMAIN}", f"> {link['url']} forwarded")
+    nodes[1].stop()
+    Api(cluster.node).suppress(erased, "*", "*", "erasure")
+    nodes[1].run()
+    for node in nodes:
+        remain(node, "elsewhere", "forwarded")
+    send(cluster.node, erased, link["return_path"], "later")
+    send(cluster.node, last, link["return_path"], "last")
+    Api(cluster.node).suppress(last, "*", "*", "erasure")
+    remain(cluster.node, "elsewhere", "forwarded", "later")
+    run(cluster, "tenant", "rm", "other", "--erase", "--yes")
+    remain(cluster.node, "forwarded", "later")
 
 
 def test_a_reply_that_cannot_be_kept_stays_queued(

@@ -323,7 +323,7 @@ def test_observe_mode_sends_everything(start):
     eventually(lambda: [
         (row["rule"], row["outcome"]) for row in relay.api.ok("GET", "/v1/observations")["counts"]
     ] == [("from news@example.com", "unsubscribe"),
-          ("unclassified: from other@example.com", "error")], "the counts")
+          ("unclassified", "error")], "the counts")
     relay.provider.unthrottled.clear()
     relay.send("news", early, OWN_LINK)
     relay.logs(r"quell-split.*status=sent", 2 + len(early))
