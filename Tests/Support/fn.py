@@ -114,6 +114,12 @@ def edit(folder, path, old, new):
     file.write_text(text.replace(old, new))
 
 
+def drop_expected(folder, name):
+    """Removes a fixture's expected text, after an edit that changes the function's answer."""
+    edit(folder, "function.yaml", f"    expect: fixtures/{name}.txt\n", "")
+    (folder / "fixtures" / f"{name}.txt").unlink()
+
+
 def greet(folder, words="Hello"):
     """A folder `greet` as `fn new` writes it, with other words."""
     if not (folder / "greet").exists():

@@ -13,7 +13,7 @@ import redis
 
 from api import Api
 from cluster import Cluster, address, call, eventually, quell, split
-from fn import LATER, deploy, edit, fn, shipped
+from fn import LATER, deploy, drop_expected, edit, fn, shipped
 from statements import said as stated
 
 THREADS = {"state", "state-disk", "state-remove"}
@@ -160,7 +160,7 @@ def test_what_cannot_be_counted_waits(fresh, tmp_path):
     assert all("not_before" in result for result in denials)
     edit(folder, "Sources/Cap.swift", "item.streamClass == .marketing", LATER)
     edit(folder, "function.yaml", "state:\n  lifetime: 24h ", "# ")
-    edit(folder, "function.yaml", "    expect: fixtures/marketing.txt\n", "")
+    drop_expected(folder, "marketing")
     deploy(cluster, folder)
     assert "not_before" in api.check(address())
     assert "unless function.yaml has `state" in fn(cluster, "logs", "check")
@@ -251,7 +251,7 @@ def test_a_cap_and_a_time_in_one_function(tmp_path):
     folder = shipped("cap", tmp_path)
     edit(folder, "Sources/Cap.swift", ".atMost(3) : .allow",
          ".atMost(1) : .notBefore(4_000_000_000_000)")
-    edit(folder, "function.yaml", "    expect: fixtures/marketing.txt\n", "")
+    drop_expected(folder, "marketing")
     with Cluster(tmp_path / "dev", "--worker-threads", "1") as cluster:
         deploy(cluster, folder)
         node, person = cluster.node, address()
@@ -336,7 +336,7 @@ def test_nothing_is_there_while_nobody_counts(tmp_path):
         # The same function without a cap, twice: the version before may still be gone back to.
         edit(folder, "Sources/Cap.swift", ".atMost(3)", ".deny")
         edit(folder, "function.yaml", "state:\n  lifetime: 24h ", "# ")
-        edit(folder, "function.yaml", "    expect: fixtures/marketing.txt\n", "")
+        drop_expected(folder, "marketing")
         deploy(cluster, folder)
         edit(folder, "function.yaml", "version: 1.0.0", "version: 1.0.1")
         deploy(cluster, folder)

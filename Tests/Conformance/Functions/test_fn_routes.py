@@ -6,7 +6,7 @@ import pytest
 
 from api import Api
 from cluster import Cluster, address, call, eventually, quell
-from fn import admin, deploy, edit, fn, get, greet, shipped_module
+from fn import admin, deploy, drop_expected, edit, fn, get, greet, shipped_module
 
 SAYS = """for part in [request.base, request.path, request.query] {
                     body.append(contentsOf: part)
@@ -34,8 +34,8 @@ def says(folder, name, *paths):
     handler.write_text(text[:begin] + f'body.append("{name}|")\n' + SAYS + text[end + 18:])
     routes = "".join(f"  - path: {path}\n" for path in paths)
     edit(source, "function.yaml", "    methods: [GET, HEAD]\n", routes)
-    edit(source, "function.yaml", "    expect: fixtures/hello.txt\n", "")
-    edit(source, "function.yaml", "    expect: fixtures/nobody.txt\n", "")
+    drop_expected(source, "hello")
+    drop_expected(source, "nobody")
     return source
 
 

@@ -13,7 +13,7 @@ def test_only_intact_and_protected_code_is_used(tmp_path):
     program = shutil.copy(BINARY, tmp_path)
     (tmp_path / "wasmtime").symlink_to(ROOT / ".build" / "wasmtime")
     (tmp_path / "javascript").mkdir()
-    for name in ("engine.wasm", "quell.d.ts"):
+    for name in ("engine.wasm", "quell.d.ts", "esbuild"):
         shutil.copy(ENGINE.with_name(name), tmp_path / "javascript")
     rule = project(tmp_path, "check", 'export default { check: () => "allow" };')
     code, cache = tmp_path / "javascript" / "engine.code", tmp_path / "cache"

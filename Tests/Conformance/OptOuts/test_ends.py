@@ -109,7 +109,7 @@ def test_the_command_line_has_until(cluster):
     end = stamp(time.time() + DAY)
     told = quell("suppress", reader, "--stream", "marketing", "--reason", "soft_bounce", "--until",
                  end, *at)
-    assert told.returncode == 0 and f"until {end}" in told.stdout, told
+    assert told.returncode == 0 and f"until {end[:10]} {end[11:19]} UTC" in told.stdout, told
     assert f"until {end} by api" in quell("show", reader, *at).stdout
     told = quell("suppress", reader, "--stream", "marketing", "--until", end, *at)
     assert told.returncode != 0 and "never expires" in told.stderr, told

@@ -135,7 +135,7 @@ def test_two_commands_from_the_tarball(packages, tmp_path):
         [program, "init", "--config", "node/quell.yaml"], cwd=tmp_path, env=home,
         capture_output=True, text=True, timeout=DEADLINE, check=False)
     assert made.returncode == 0, made.stderr
-    words = made.stdout.splitlines()[-1].split()
+    words = made.stdout.rpartition("Start the node: ")[2].split()
     assert words[:3] == ["quell", "serve", "--config"], made.stdout
     again = subprocess.run(
         [program, "init", "--config", "node/quell.yaml"], cwd=tmp_path, env=home,
