@@ -222,6 +222,7 @@ extension FeedService: RESPFeed {
                 limit: goal - one.reply.entriesCount,
                 into: &entries
             )
+            fillInRefs(&entries)
             one.reply.append(entries.map { ChangeRow($0, tenant, atSeconds: seconds) })
             guard case .more = progress, one.reply.entriesCount < count else { return progress }
             // End the reply with the listing, because the changes after it may repeat its records.

@@ -54,8 +54,6 @@ package struct Follower {
     /// There was nothing more to tell.
     var isCurrent = false
     var freshNanos: UInt64 = 0
-    /// A record without an external ID gets one of the recipient's other records.
-    var sharesRefs: Bool = false
     /// The entries that a RESP reply has so far.
     var reply: EntriesReply = EntriesReply(version: 2)
     /// Since when a reply has waited for the node to catch up.
@@ -215,8 +213,7 @@ package final class FeedService {
                 feedEnd: worker.view.feedEnd
             ),
             askedAt: now.running,
-            endAt: now.running + wait * 1_000_000_000,
-            sharesRefs: refs != nil
+            endAt: now.running + wait * 1_000_000_000
         )
         let includes: Inclusions = try call.inclusions(for: asker)
         if includes.addresses { try worker.requireLeaseForAddresses() }
@@ -301,6 +298,14 @@ package final class FeedService {
         return tenant
     }
 
+    /// Gives each entry without an external ID one from the recipient's other records.
+    func fillInRefs(_ told: inout [ToldMark]) {
+        for at in told.indices {
+            // If another record is unreadable, the entry is still sent.
+            told[at] = (try? told[at].withRecipientsRef(followers.feed, &worker.view)) ?? told[at]
+        }
+    }
+
     /// Tells one of them a piece; true when its answer is over.
     private func tell(
         _ one: inout Follower,
@@ -352,10 +357,7 @@ package final class FeedService {
                 return true
             }
         }
-        for at in told.indices where one.sharesRefs {
-            // If another record is unreadable, the entry is still sent.
-            told[at] = (try? told[at].withRecipientsRef(followers.feed, &worker.view)) ?? told[at]
-        }
+        fillInRefs(&told)
         if case .more = progress { one.isCurrent = false } else { one.isCurrent = true }
         one.stalledAt = isBehind && one.isCurrent ? one.stalledAt ?? now.running : nil
         let isStuck: Bool = one.stalledAt.map { now.running > $0 + Limits.feedArrivalNanos } == true

@@ -88,7 +88,7 @@ package final class RedisDestination: Destination {
 }
 
 /// The same for the same words.
-private func wordsID(_ words: [UInt8]) -> String { String(FNV1a(words).value, radix: 16) }
+func wordsID(_ words: [UInt8]) -> String { String(FNV1a(words).value, radix: 16) }
 
 /// Messages of a NATS subject.
 package final class NATSDestination: Destination {

@@ -49,6 +49,7 @@ package final class Forwarder {
     package init(
         from doors: Endpoints,
         to destination: any Destination,
+        url: String,
         state: String?,
         stream: String?,
         ofAllTenants: Bool = false,
@@ -64,12 +65,28 @@ package final class Forwarder {
         self.metrics = metrics
         self.isJSON = isJSON
         cursor = begin
+        if let state = self.state { try Forwarder.assign(state, to: url) }
         if let state = self.state, FileManager.default.fileExists(atPath: state) {
             let bytes = try Files.read(state, limitBytes: 256)
             goOn(at: String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .newlines))
         }
         try count()
         if destination.keepsPlace, let place = try askPlace() { goOn(at: place) }
+    }
+
+    /// Empties the cursor if it belongs to another destination, and records this one in `STATE.to`.
+    private static func assign(_ state: String, to url: String) throws(Failure) {
+        // A hash, because a URL can contain a secret.
+        let id: [UInt8] = Array((wordsID(Array(url.utf8)) + "\n").utf8)
+        let path: String = state + ".to"
+        if Files.size(path) > 0 {
+            guard try Files.read(path, limitBytes: 256) != id else { return }
+            if Files.size(state) > 0 {
+                note("quell: --to has changed; restarting from the beginning")
+                try Files.replace(state, [0x0A], mode: 0o600)
+            }
+        }
+        try Files.replace(path, id, mode: 0o600)
     }
 
     /// A place is `CURSOR`, or `CURSOR/STREAM` where other streams were left out up to there.
@@ -129,7 +146,6 @@ package final class Forwarder {
                     waitSeconds: cursor.isEmpty || cursor == "$" ? 0 : waitSeconds,
                     includesExceptions: destination.takesExceptions,
                     includesAddresses: includesAddresses,
-                    sharesRefs: destination is FunctionDestination,
                     ofAllTenants: ofAllTenants
                 ) { self.take($0) }
                 list?.book.usesStoredAddresses = includesAddresses

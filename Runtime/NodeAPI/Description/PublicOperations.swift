@@ -317,7 +317,7 @@ extension Operation {
         query: [
             Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
             Parameter("stream", .text, "Limit the feed to this stream. The default is all."),
-            Parameter("refs", .words(["recipient"]), "Fill in `ref` from other records."),
+            Parameter("refs", .words(["recipient"]), "No effect: `ref` is always filled in."),
             Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
             .include,
         ],
@@ -330,7 +330,7 @@ extension Operation {
         "Read the change feed of all tenants. Each entry also has `tenant`.",
         query: [
             Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
-            Parameter("refs", .words(["recipient"]), "Fill in `ref` from other records."),
+            Parameter("refs", .words(["recipient"]), "No effect: `ref` is always filled in."),
             Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
             Parameter("include", .words(["exceptions"]), "Also list exceptions."),
         ],

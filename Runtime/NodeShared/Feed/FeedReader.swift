@@ -531,13 +531,15 @@ extension ToldMark {
     /// Returns this entry, filling in a missing external ID with the latest one from the
     /// recipient's other records.
     package func withRecipientsRef(_ feed: LoopFeed, _ view: inout View) throws -> ToldMark {
-        guard ref == nil, try view.mark(key.person.erasure)?.suppressions.isEmpty ?? true else {
-            return self
-        }
+        guard ref == nil else { return self }
         var others: [MarkKey] = []
-        try view.forEachMark(of: key.person) { other, _ in others.append(other) }
+        try view.forEachMark(of: key.person) { other, _ in
+            if other != key { others.append(other) }
+        }
+        guard !others.isEmpty, try view.mark(key.person.erasure)?.suppressions.isEmpty ?? true
+        else { return self }
         var best: ToldMark = self
-        for other in others where other != key {
+        for other in others {
             let told = ToldMark(cursor: cursor, key: other, mark: nil, ref: nil)
             guard let found = try told.named(feed, &view).ref, best.ref.map(found.wins) ?? true
             else { continue }

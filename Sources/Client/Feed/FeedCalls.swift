@@ -16,7 +16,6 @@ extension QuellClient {
         waitSeconds: Int,
         includesExceptions: Bool = false,
         includesAddresses: Bool = false,
-        sharesRefs: Bool = false,
         ofAllTenants: Bool = false,
         _ take: @escaping ([UInt8]) -> Void
     ) throws(ClientError) {
@@ -25,7 +24,7 @@ extension QuellClient {
         var included: [String] = includesExceptions ? ["exceptions"] : []
         if includesAddresses { included.append("addresses") }
         if !included.isEmpty { query.append(("include", included.joined(separator: ","))) }
-        if sharesRefs { query.append(("refs", "recipient")) }
+        query.append(("refs", "recipient"))  // A node of 0.9.0 fills in `ref` only on request.
         let request: Request =
             ofAllTenants
             ? Request(.get, "/v1/changes/all", query: query)

@@ -216,6 +216,7 @@ struct Forward: ParsableCommand {
         let forwarder = try Forwarder(
             from: doors,
             to: try destination(doors),
+            url: to,
             state: state,
             stream: stream,
             ofAllTenants: allTenants,

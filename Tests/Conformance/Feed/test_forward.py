@@ -187,6 +187,35 @@ def test_another_stream_begins_anew(fresh, tmp_path):
         eventually(lambda: receiver.marks, "the mark of the other stream")
 
 
+@pytest.mark.parametrize("flags", [(), ("--from-now",)])
+def test_another_destination_gets_every_record(forward, api, tmp_path, flags):
+    """A restart with the same `--to` continues, also from a cursor without a recorded URL."""
+    def run(receiver):
+        """Returns a new opt-out's recipient hash, once the forwarder has saved a later cursor."""
+        running = forward(receiver.url, *flags)
+        eventually(place.exists, "the forwarder has a cursor")
+        api.suppress(who := address())
+        person, = api.ok("POST", "/v1/people", {"addresses": [who]})["people"]
+        eventually(lambda: person in receiver.stopped(), "the new opt-out")
+        eventually(lambda: person not in api.send(
+            "GET", f"/v1/changes?after={place.read_text().strip()}").text, "a cursor behind it")
+        running.kill()
+        running.wait()
+        return person
+
+    place = tmp_path / "place"
+    with Receiver() as old, Receiver() as new:
+        first = run(old)
+        for is_recorded in (True, False):
+            if not is_recorded:
+                (tmp_path / "place.to").unlink(missing_ok=True)
+            old.marks.clear()
+            run(old)
+            assert first not in old.stopped()
+        run(new)
+        eventually(lambda: first in new.stopped(), "the earlier opt-out")
+
+
 @pytest.mark.integration
 def test_into_a_redis_stream(fresh, tmp_path):
     """Each change once, whatever ends the program; the place lies beside the stream."""

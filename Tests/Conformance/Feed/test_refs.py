@@ -3,9 +3,10 @@
 import json
 
 import pytest
+import redis
 
 from api import Api, one_click, problem
-from cluster import Cluster, address, eventually, quell
+from cluster import DEADLINE, Cluster, address, eventually, quell, split
 from feeds import changes, feed
 
 
@@ -82,6 +83,25 @@ def test_a_suppression_may_say_it_and_the_last_word_counts(three):
     [mark] = api.marks(who)
     assert api.consent(who, mark["ids"], topic="*").status == 200
     assert names(three, node, cursor, [who]) == {person(api, who): "A-2"}
+
+
+def test_a_complaint_gets_the_id_of_an_earlier_opt_out(fresh):
+    """Over HTTP, with or without `refs`, and over the Redis protocol."""
+    one, who = fresh(), address()
+    api = Api(one.node)
+    api.ok("POST", "/v1/suppressions", {"address": who, "stream": "marketing", "ref": "C-1"})
+    api.suppress(who, "*", "*", "complaint")
+    expected = {"unsubscribe": "C-1", "complaint": "C-1"}
+
+    def refs(entries):
+        return {entry["reason"]: entry["ref"] for entry in entries}
+
+    eventually(lambda: refs(changes(one.node, one.api_key, refs="recipient")[0]) == expected,
+               "both records")
+    assert refs(feed(one.node)[0]) == expected
+    with redis.Redis(*split(one.node.resp), password=one.api_key, decode_responses=True,
+                     socket_timeout=DEADLINE) as client:
+        assert refs(entry for _, entry in client.xrange("changes")) == expected
 
 
 def test_a_list_may_say_it(three, tmp_path):
