@@ -2,25 +2,25 @@
 
 /// Searches the decoded headers and text of a message.
 package enum PlaceholderLint {
-    /// One warning for the placeholder itself, and one for its first misspelling.
+    /// One finding for the placeholder itself, and one for its first misspelling.
     ///
     /// - Parameters:
     ///   - message: the source of the message.
     ///   - distance: the edit distance between two words.
-    /// - Returns: sentences that contain only ASCII.
-    package static func warnings(
+    /// - Returns: each word as `field`, and the rest of its sentence; both contain only ASCII.
+    package static func findings(
         in message: [UInt8],
         distance: (String, String) -> Int
-    ) -> [String] {
+    ) -> [(field: String, text: String)] {
         let texts: [[UInt8]] = texts(of: message)
         let name: String = Placeholder.name
         let isLeft: Bool = texts.contains { Placeholder.occurs(in: $0) }
-        var warnings: [String] = []
+        var findings: [(field: String, text: String)] = []
         if isLeft {
-            warnings.append(
-                "the placeholder \(name) was not replaced, so its link is dead; Quell does not "
-                    + "replace it in observe mode or in a template that the provider stores"
-            )
+            let text: String =
+                "was not replaced, so its link is dead; Quell does not replace it in observe mode "
+                + "or in a template that the provider stores"
+            findings.append((name, text))
         }
         let right: String = name.lowercased()
         for text in texts {
@@ -32,10 +32,11 @@ package enum PlaceholderLint {
                 // The host name quell-unsubscribe is 5 edits away.
                 guard word.contains("quell_unsu") || distance(word, right) <= 3 else { continue }
                 let typo: String = String(decoding: bytes, as: UTF8.self)
-                return warnings + ["\(typo) looks like a mistyped placeholder; write \(name)"]
+                findings.append((typo, "looks like a mistyped placeholder; write \(name)"))
+                return findings
             }
         }
-        return warnings
+        return findings
     }
 
     /// A message whose parts cannot be read is searched as it is.

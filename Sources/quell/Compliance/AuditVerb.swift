@@ -23,7 +23,7 @@ struct Audit: ParsableCommand {
             some messages could not be evaluated.
 
             EXAMPLE
-              quell audit --sent sent.csv --stream marketing --topic news --strict
+              quell audit --sent sent.csv --stream marketing --topic news
               quell audit --sent sent.ndjson --grace 10d
               quell audit --sent events.csv --stream marketing --only event=delivered
             """
@@ -72,8 +72,12 @@ struct Audit: ParsableCommand {
         )
     )
     var only: [String] = []
-    @Flag(name: .long, help: "Count mail that is older than Quell's history as not evaluated.")
-    var strict: Bool = false
+    @Flag(
+        name: .long,
+        inversion: .prefixedNo,
+        help: "Count mail that is older than Quell's history as not evaluated."
+    )
+    var strict: Bool = true
     @Option(
         name: .long,
         help: ArgumentHelp(
@@ -255,13 +259,6 @@ struct Audit: ParsableCommand {
                 ? "events such as opens and rejections are not messages; change this with --only"
                 : "only rows that match --only are sent messages"
             note("\(Terminal.count(skipped, "row")) skipped: \(cause)")
-        }
-        if total.beforeHistory > 0, !doubtsOldMail {
-            note(
-                "quell: warning: the audit cannot tell whether an opt-out that has been removed "
-                    + "since applied to \(Terminal.count(total.beforeHistory, "message")) from "
-                    + "before Quell's history; --strict counts such mail as not evaluated"
-            )
         }
         var wholeSince: String?
         if let address = total.somebody {

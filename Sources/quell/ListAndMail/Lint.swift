@@ -17,10 +17,8 @@ struct Lint: ParsableCommand {
             yourself, save its source and pass the file. The command needs no node. It does not \
             verify the DKIM signature; see the message's Authentication-Results header for that.
 
-            An unreplaced or mistyped QUELL_UNSUBSCRIBE_URL is a warning on standard error, and \
-            does not change the exit code.
-
-            Exit code 1: a problem was found.
+            Exit code 1: a problem was found, such as an unreplaced or mistyped \
+            QUELL_UNSUBSCRIBE_URL.
 
             EXAMPLE
               quell lint message.eml
@@ -40,7 +38,9 @@ struct Lint: ParsableCommand {
             file == "-"
             ? Array(FileHandle.standardInput.readData(ofLength: Lint.mostBytes))
             : try Files.read(file, limitBytes: Lint.mostBytes)
-        let findings = MessageLint.findings(in: message)
+        var findings: [(field: String, text: String)] = MessageLint.findings(in: message)
+            .map { (field: $0.field, text: $0.text) }
+        findings += PlaceholderLint.findings(in: message, distance: editDistance)
         if json {
             let rows = findings.map {
                 JSONValue(members: [
@@ -56,9 +56,6 @@ struct Lint: ParsableCommand {
                 let command: String = "set a URL with `quell tenant domains TENANT --public-url`"
                 print(line.replacing("set public_url", with: command))
             }
-        }
-        for warning in PlaceholderLint.warnings(in: message, distance: editDistance) {
-            note("quell: warning: \(warning)")
         }
         if !findings.isEmpty { finish(.no) }
     }

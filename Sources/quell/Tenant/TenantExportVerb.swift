@@ -12,7 +12,8 @@ struct TenantExportVerb: ParsableCommand {
         abstract: "Export a tenant's records, history and consent evidence as NDJSON.",
         discussion: """
             Each line is one recipient. The tenant may be deleted. Exit code 2 means that the \
-            export may lack some history or recent opt-outs.
+            export may lack some history or recent opt-outs, and 65 that a row of --addresses \
+            could not be read.
 
             Without --addresses, recipients appear only as hashes, which no other cluster or \
             provider can match. `quell import` reads the records of those that have an address.
@@ -45,7 +46,8 @@ struct TenantExportVerb: ParsableCommand {
     func run() throws {
         let nodes: Endpoints = try target.adminDoors()
         var known: [String: String] = [:]
-        if let addresses { known = try addressesByHash(in: addresses, nodes) }
+        var rejectedCount: Int = 0
+        if let addresses { (known, rejectedCount) = try addressesByHash(in: addresses, nodes) }
         var limits: ClientLimits = ClientLimits()
         limits.answerMillis = 120_000  // after a large import, a node catches up first
         var (count, matchedCount, gapsCount): (Int, Int, Int) = (0, 0, 0)
@@ -100,11 +102,18 @@ struct TenantExportVerb: ParsableCommand {
             )
         }
         if isRestored { note("warning: this node was restored, and may lack recent opt-outs") }
+        if let addresses, rejectedCount > 0 {
+            let rows: String = Terminal.count(rejectedCount, "row")
+            throw Failure(.rejectedRows, "\(addresses): \(rows) could not be read")
+        }
         if isErased || gapsCount > 0 || isRestored { finish(.unknown) }
     }
 
     /// Reads the list, and has a node hash its addresses.
-    private func addressesByHash(in path: String, _ nodes: Endpoints) throws -> [String: String] {
+    private func addressesByHash(
+        in path: String,
+        _ nodes: Endpoints
+    ) throws -> (known: [String: String], rejectedCount: Int) {
         let list: ListFile = try ListFile(path, choice)
         var known: [String: String] = [:]
         let rejectedCount: Int = try list.forEachBatch(column: column) { batch in
@@ -116,9 +125,6 @@ struct TenantExportVerb: ParsableCommand {
             }
         }
         guard !known.isEmpty else { throw Failure(.usage, "\(path) contains no address") }
-        if rejectedCount > 0 {
-            note("warning: \(path): \(Terminal.count(rejectedCount, "row")) could not be read")
-        }
-        return known
+        return (known, rejectedCount)
     }
 }

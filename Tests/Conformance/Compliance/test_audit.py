@@ -49,14 +49,16 @@ def test_mail_after_an_opt_out(cluster, tmp_path):
         (lifted, now + DAY, "marketing", "news"),            # 5: had agreed again
         (back, now + DAY, "marketing", "news"),              # 6: had stopped it again
         (back, now + DAY, "marketing", "offers"),            # 7: another topic
-        (free, now, "marketing", "news")]                    # 8: never stopped anything
+        (free, now + DAY, "marketing", "news")]              # 8: never stopped anything
     log = tmp_path / "sent.csv"
     log.write_text("address,sent,stream,topic\n" + "".join(
         ",".join(map(str, row)) + "\n" for row in rows))
     found, total = audit(cluster, log, "--transactional", "transactional", code=1)
     assert found == [3, 6]
-    assert (total["messages"], total["violations"], total["unjudged"]) == (7, 2, 0)
-    assert audit(cluster, log, "--transactional", "transactional", "--grace", "10d")[0] == []
+    assert (total["messages"], total["violations"]) == (7, 2)
+    assert total["unjudged"] == total["before_history"] == 2, "lines 2 and 4"
+    assert audit(cluster, log, "--transactional", "transactional", "--grace", "10d",
+                 code=2)[0] == []
 
 
 def test_a_repeated_opt_out_keeps_its_first_time(cluster, tmp_path):
@@ -117,10 +119,10 @@ def test_what_cannot_be_read_is_not_left_out(cluster, tmp_path):
     assert done.returncode == 65 and "--stream" in done.stderr, done
 
 
-WHEN = "2026-07-01T10:00:00Z"
+WHEN = "2066-07-01T10:00:00Z"  # within the history of a cluster that the test starts
 LOGS = {
-    "spreadsheet": "Versand Juli\r\n\r\nE-Mail;Datum\r\n{0};01.07.2026 10:00\r\n".encode(),
-    "day": b"Email Address,Sent At\r{0},20260701\r",
+    "spreadsheet": "Versand Juli\r\n\r\nE-Mail;Datum\r\n{0};01.07.2066 10:00\r\n".encode(),
+    "day": b"Email Address,Sent At\r{0},20660701\r",
     "names": f'to,sent\n"Ann <ok@people.example>, Bob <{{0}}>",{WHEN}\n'.encode(),
     "link": f"to,sent\nmailto:{{0}}\u00a0,{WHEN}\n".encode(),
     "copy": f"to,cc,sent,stream\nok@people.example,{{0}},{WHEN},Marketing\n".encode(),
@@ -136,7 +138,7 @@ LOGS = {
 
 @pytest.mark.parametrize("form", ["utf-8", "utf-8-sig", "utf-16", "gzip"])
 def test_logs_as_people_have_them(cluster, tmp_path, form):
-    """Each has one message to somebody who had opted out a month before."""
+    """Each has one message to somebody who had opted out before."""
     reader = address()
     imported(cluster, tmp_path, [reader], 1_780_300_000)
     for name, text in LOGS.items():
@@ -152,7 +154,7 @@ def test_nothing_doubtful_passes(cluster, tmp_path):
     reader = address()
     imported(cluster, tmp_path, [reader], 1_782_900_000)
     text = (f"to,sent,topic\nBob Smith,{WHEN},\n{reader},46204,\n{reader},2026-07-01 11:00,\n"
-            f"{address()},2026-08-01,Summer Sale\n{address()},2026-07-01,news\n")
+            f"{address()},2026-08-01,Summer Sale\n{address()},2066-07-01,news\n")
     flags = ("audit", "--sent", "-", "--stream", "marketing", "--cluster", cluster.file)
     done = quell(*flags, stdin=text)
     assert done.returncode == 2 and "4 could not be judged" in done.stdout, done
@@ -163,10 +165,10 @@ def test_nothing_doubtful_passes(cluster, tmp_path):
     assert "line 4\t" in quell(*flags, "--zone", "UTC", stdin=text).stdout
     assert "; 0 sent more than" in quell(*flags, "--zone", "+02:00", stdin=text).stdout
     assert quell(*flags, stdin="to,sent\n").returncode == 2
-    for clock, code in (("09:00", 0), ("11:00", 1)):
+    for clock, code in (("09:00", 2), ("11:00", 1)):
         apart = f"to,date,time\n{reader},2026-07-01,{clock}\n"
         assert quell(*flags, "--zone", "UTC", stdin=apart).returncode == code
-    assert quell(*flags, stdin=f"from,to,sent\n{reader},{address()},2026-08-01\n").returncode == 0
+    assert quell(*flags, stdin=f"from,to,sent\n{reader},{address()},2066-08-01\n").returncode == 0
     other = f"who,when\n{reader},2026-08-01\n"
     assert quell(*flags, stdin=other).returncode == 65
     named = quell(*flags, "--address-column", "Who", "--time-column", "when", stdin=other)
@@ -182,7 +184,7 @@ def test_nothing_doubtful_passes(cluster, tmp_path):
     ("sent_at,status", ["suppressed", "opened", "gold", "queued"], [3, 4], 1, 3),
     ("date,state", ["CA"], [2], 0, 1)])
 def test_only_sent_mail_counts(cluster, tmp_path, header, rows, found, unjudged, messages):
-    """Every row is dated a month after the opt-out; `--only` overrules the reading."""
+    """Every row is dated after the opt-out; `--only` overrules the reading."""
     reader = address()
     imported(cluster, tmp_path, [reader], 1_780_300_000)
     text = f"email,{header}\n" + "".join(f"{reader},{WHEN},{row}\n" for row in rows)
@@ -200,10 +202,11 @@ def test_mail_from_before_the_history(cluster):
     old, new = (f"to,sent\n{address()},{when}\n" for when in ("2020-01-01T10:00:00Z", later))
     flags = ("--stream", "marketing")
     done = quell("audit", "--sent", "-", *flags, "--cluster", cluster.file, stdin=old)
-    assert done.returncode == 0 and "cannot tell" in done.stderr, done
-    total = audit(cluster, "-", *flags, "--strict", code=2, stdin=old)[1]
-    assert (total["unjudged"], total["before_history"]) == (1, 1)
-    assert audit(cluster, "-", *flags, "--strict", stdin=new)[1]["before_history"] == 0
+    assert done.returncode == 2 and "cannot tell" in done.stderr, done
+    for flag, code, unjudged in (("--strict", 2, 1), ("--no-strict", 0, 0)):
+        total = audit(cluster, "-", *flags, flag, code=code, stdin=old)[1]
+        assert (total["unjudged"], total["before_history"]) == (unjudged, 1)
+    assert audit(cluster, "-", *flags, stdin=new)[1]["before_history"] == 0
     audit(cluster, "-", *flags, "--moved-at", "2099-01-01T00:00:00Z", code=2, stdin=new)
 
 
@@ -228,4 +231,5 @@ def test_a_million_messages(fresh, tmp_path):
     found, total = audit(cluster, tmp_path / "sent.csv", "--stream", "marketing", code=1)
     print(f"{total}, {time.monotonic() - started:.1f} s")
     assert found == [n + 2 for n in sorted(planted)]
-    assert (total["messages"], total["violations"], total["unjudged"]) == (1_000_000, 7, 0)
+    assert (total["messages"], total["violations"]) == (1_000_000, 7)
+    assert total["unjudged"] == total["before_history"] == 1_000_000 - 7

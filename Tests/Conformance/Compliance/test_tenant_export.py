@@ -54,6 +54,15 @@ def test_before_and_after_the_deletion(fresh: Callable[..., Cluster], tmp_path: 
     assert len(lines) == 2_501 and "was erased" in said
 
 
+def test_an_unreadable_row_fails(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    """The export is still complete, and names the recipients of the other rows."""
+    one, reader = fresh(), address()
+    Api(one.node).suppress(reader)
+    (tmp_path / "list.csv").write_text(f"email\n{reader}\nnot an address\n")
+    lines, said = exported("--cluster", one.file, "--addresses", tmp_path / "list.csv", code=65)
+    assert [line["address"] for line in lines] == [reader] and "1 row could not be read" in said
+
+
 def test_a_node_that_missed_a_consent(fresh: Callable[..., Cluster]) -> None:
     """It reports the gap until repair has filled it, and exports nothing without a majority."""
     three, reader = fresh("--repair-interval", "0", nodes=3), address()

@@ -156,6 +156,8 @@ def test_the_audit_agrees_after_imports_and_undos(own):
     api, reader, dated = Api(own.node), address(), address()
     rows = ["address,unsubscribed_at", f"{reader},", f"{dated},2020-02-03"]
     ids, log = [], []
+    eventually(lambda: api.ok("GET", f"/v1/history?address={reader}")["whole_since"],
+               "the history has begun")
 
     def load():
         ids.append(post(own.node, rows, STREAM + "&all=true&skip_resubscribed=false"))

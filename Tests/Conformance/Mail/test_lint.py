@@ -78,19 +78,19 @@ def test_the_cfbl_domain_must_sign(signers: list[str], code: int) -> None:
         "QUELL_UNSUBSCRIBE_LINK", "QUELL_UNSUBCRIBE_URL", "QUEL_UNSUBSCRIBE_URL",
         "quell-unsubscribe-url")),
     ("https://quell-unsubscribe.example.com/?unsubscribe_url=1", "")])
-def test_a_dead_footer_link_is_only_a_warning(encoding, link, says):
+def test_a_dead_footer_link_is_a_finding(encoding, link, says):
     body = EmailMessage()
     body.set_content("Hello")
     body.add_alternative(f'{"." * 50}<a href="{link}">', subtype="html", cte=encoding)
     head = "".join(f"{name}: {value}\n" for name, value in GOOD.items())
     done = quell("lint", "-", "--json", stdin=f"From a Sat 10:00\n{head}{body.as_string()}")
-    assert (done.returncode, json.loads(done.stdout)) == (0, {"findings": []})
-    assert says in done.stderr and done.stderr.count("warning:") == bool(says)
+    found = [f"{one['field']} {one['text']}" for one in json.loads(done.stdout)["findings"]]
+    assert done.returncode == len(found) == bool(says) and says in "".join(found), done
 
 
-def test_a_placeholder_in_a_header_is_a_warning():
+def test_a_placeholder_in_a_header_is_a_finding():
     done = lint({**GOOD, "List-Unsubscribe": "<https://QUELL_UNSUBSCRIBE_URL>"})
-    assert done.returncode == 0 and "was not replaced" in done.stderr
+    assert done.returncode == 1 and "QUELL_UNSUBSCRIBE_URL was not replaced" in done.stdout
 
 
 @pytest.mark.integration

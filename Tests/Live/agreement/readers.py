@@ -325,11 +325,12 @@ def counts(tenant, node):
 def audit_at(tenant, nodes, sent):
     """The log has a message for each question after each step; the denied ones are violations."""
     def run(messages):
+        # --no-strict demands a verdict also for mail from before a restore.
         log = tenant.file("sent.csv", "address,stream,topic,sent\n" + "".join(
             ",".join(message) + "\n" for message in messages))
         *findings, summary = json_lines(tenant.command(
             nodes, "audit", "--sent", log, "--transactional", TRANSACTIONAL, "--grace", "0s",
-            "--json", exit_codes=(0, 1, 2)))
+            "--no-strict", "--json", exit_codes=(0, 1, 2)))
         return {messages[finding["line"] - 2] for finding in findings}, summary["unjudged"]
 
     violations, unjudged = run(list(sent))
