@@ -26,8 +26,7 @@ extension Operation {
                         ]
                     )
                 ),
-            ],
-            optional: ["note": .text]
+            ]
         ),
         .notFound,
         .unprocessable
@@ -106,8 +105,7 @@ extension Operation {
                         optional: ["tags": .list(.text)]
                     )
                 ),
-            ],
-            optional: ["note": .text]
+            ]
         ),
         .notFound,
         .unprocessable
@@ -119,7 +117,7 @@ extension Parameter {
         ("stream", Shape.nameOrAll), ("topic", .nameOrAll), ("reason", .reason),
         ("source", .words(["one-click", "page", "api", "function", "mail"])), ("tag", .tagFilter),
         ("provider", .words(MailProvider.allCases.map(\.name))),
-    ].map { Parameter($0, $1, "Only rows with this \($0).") }
+    ].map { Parameter($0, $1, "Only rows that apply to this \($0).") }
 }
 
 extension Shape {

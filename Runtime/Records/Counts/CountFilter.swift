@@ -56,18 +56,17 @@ struct CountFilter {
         guard topic != nil else { throw UnknownPlace.topic.refused }
     }
 
-    /// Warns that a filter by stream leaves out what is stored for all mail; nil without one.
-    var note: String? {
-        guard let stream, stream != .any else { return nil }
-        return "Complaints and bounces by mail are stored for all mail, so this result omits them. "
-            + "Filter by tag, or by the stream *, to see them."
-    }
-
     func matches(_ key: CountKey) -> Bool {
         func fits<Value: Equatable>(_ value: Value, _ wanted: Value?) -> Bool {
             wanted == nil || wanted == value
         }
-        return fits(key.scope.stream, stream) && fits(key.scope.topic, topic)
+        // A suppression of a wider scope also stops this mail. An allow is about its scope alone.
+        let isSuppression: Bool = key.run == nil
+        let hasStream: Bool =
+            fits(key.scope.stream, stream) || isSuppression && key.scope.stream == .any
+        let hasTopic: Bool =
+            fits(key.scope.topic, topic) || isSuppression && key.scope.topic == .any
+        return hasStream && hasTopic
             && fits(key.reason, reason) && fits(key.source, source) && fits(key.label.tag, tag)
             && fits(key.label.provider, provider)
     }

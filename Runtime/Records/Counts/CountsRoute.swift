@@ -193,7 +193,6 @@ package final class CountsJob: Job {
                 json.endObject()
             }
             json.endArray()
-            if let note = filter.note { json.field("note", note) }
             json.field("node", worker.config.name)
             json.endObject()
         }

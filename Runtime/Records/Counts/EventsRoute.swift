@@ -64,7 +64,6 @@ package final class EventsJob: StateJob {
                 json.field("next", page.next.map { hexText($0) })
                 json.key("whole_since")
                 if let whole { json.time(millis: max(whole, expired)) } else { json.null() }
-                if let note = filter.note { json.field("note", note) }
                 json.field("node", worker.config.name)
                 json.endObject()
             }

@@ -52,9 +52,9 @@ struct StatsVerb: ParsableCommand {
             """
     )
     var by: String?
-    @Option(name: .long, help: "Only this stream; * selects suppressions of all mail.")
+    @Option(name: .long, help: "Only this stream and suppressions of all mail; * for the latter.")
     var stream: String?
-    @Option(name: .long, help: "Only this topic of the stream.")
+    @Option(name: .long, help: "Only this topic of the stream, and wider suppressions.")
     var topic: String?
     @Option(name: .long, help: "Only this reason, such as unsubscribe or complaint.")
     var reason: String?
@@ -105,12 +105,6 @@ struct StatsVerb: ParsableCommand {
         }
         if isByTenant { return try listTenants(query.filter { "\($0.0)" != "by" }) }
         let doors: Endpoints = try target.publicDoors()
-        if let stream, stream != "*" {
-            note(
-                "warning: --stream omits complaints and bounces by mail, which are stored for all "
-                    + "mail; to see them, filter by --tag alone or pass --stream '*'"
-            )
-        }
         if events { return try listEvents(query, doors) }
         let counts = try doors.call { client throws(ClientError) in
             try observed ? client.observations(query) : client.counts(query)

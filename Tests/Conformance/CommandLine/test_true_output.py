@@ -18,7 +18,8 @@ CONTACTS = "email,Status\na@example.com,subscribed\nb@example.com,unsubscribed\n
 @pytest.mark.parametrize("reason, mail", [
     ("complaint", "every marketing stream"), ("legal", "all mail"), ("manual", "marketing:news")])
 def test_a_reason_that_ignores_the_topic(fresh, reason, mail):
-    _, shown = commands(fresh())
+    piped, shown = commands(fresh())
+    assert f" for {mail}\n" in piped(f"suppress bo@example.com {NEWS} --reason {reason}")
     record = f"ada@example.com {NEWS} --reason {reason}"
     for command in (f"suppress {record}", "show ada@example.com", "show ada@example.com --history",
                     "report ada@example.com", f"consent {record} --method phone"):

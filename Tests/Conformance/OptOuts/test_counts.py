@@ -9,6 +9,7 @@ import os
 import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import urlencode
 
 import lmdb
 import pytest
@@ -171,15 +172,24 @@ def test_a_saved_page_outlasts_the_undo_of_a_scanner(three, kind):
     assert (api.decision(reader), api.decision(reader, topic="offers")) == ("deny", "allow")
 
 
-def test_a_filter_by_stream_says_that_it_omits_complaints(three):
-    run(three, "suppress", address(), "--stream", "marketing", "--reason", "complaint",
-        "--tag", "spam")
-    eventually(lambda: counted(three.node, "reason", tag="spam") == {"complaint": 1}, "counted")
-    for stream, warns in (("marketing", True), ("*", False)):
-        done = run(three, "stats", "--tag", "spam", "--stream", stream)
-        assert ("complaint" in done.stderr, "complaint" in done.stdout) == (warns, not warns)
-        for route in ("counts", "events"):
-            assert ("note" in Api(three.node).ok("GET", f"/v1/{route}?stream={stream}")) == warns
+def test_a_filter_by_stream_or_topic_includes_wider_suppressions(three):
+    api = Api(three.node)
+    for stream, topic, reason in (("marketing", "news", "complaint"), ("marketing", "*", "manual"),
+                                  ("marketing", "offers", "unsubscribe")):
+        run(three, "suppress", address(), "--stream", stream, "--topic", topic, "--reason", reason,
+            "--tag", "spam")
+    api.ok("POST", "/v1/check", {"addresses": [address()], "stream": "marketing", "tag": "spam"})
+    eventually(lambda: len(counted(three.node, "reason", tag="spam")) == len(
+        events(three.node, "spam")) == 3 and counted(three.node, "tag", "allowed", tag="spam"),
+        "the suppressions and the allow")
+    for filters, reasons in (({"stream": "marketing"}, ["complaint", "manual", "unsubscribe"]),
+                             (NEWS, ["complaint", "manual"]), ({"stream": "*"}, ["complaint"])):
+        assert counted(three.node, "reason", tag="spam", **filters) == dict.fromkeys(reasons, 1)
+        listed = api.ok("GET", f"/v1/events?tag=spam&{urlencode(filters)}")["events"]
+        assert sorted(event["reason"] for event in listed) == reasons
+    assert not counted(three.node, "tag", "allowed", tag="spam", **NEWS)
+    done = run(three, "stats", "--tag", "spam", "--by", "reason", "--stream", "marketing")
+    assert "complaint\t1" in done.stdout and not done.stderr, done
 
 
 def test_erasure_deletes_events_and_keeps_counts(fresh):
