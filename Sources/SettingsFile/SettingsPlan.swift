@@ -87,6 +87,8 @@ package struct SettingsPlan {
     var deletions: [SettingsStep] = []
     /// The tenants, streams and topics among `kept`.
     private(set) var keptItems: [Difference] = []
+    /// The omitted items whose opt-outs `measureDeletions` has counted.
+    var omitted: [Difference] = []
     /// What the cluster has and the file lacks, and that stays because `prunes` is false.
     package private(set) var kept: [String] = []
 

@@ -71,6 +71,12 @@ def test_only_voters_listen_for_sites() -> None:
     assert [rule["from"] for rule in rules if rule["ports"][0]["port"] == 8109] == [peers]
 
 
+def test_the_job_passes_unrelated_only_on_request() -> None:
+    for values, flag in (({}, ""), ({"settingsUnrelated": True}, " --unrelated")):
+        container, = only(render(USUAL | values), "Job")["spec"]["template"]["spec"]["containers"]
+        assert f"/settings.yaml{flag}\n" in container["command"][-1]
+
+
 def test_platform_values_reach_the_pods() -> None:
     """The operator's labels, variables and volumes, and the alerts as they are shipped."""
     parts = render({**OTHER, **USUAL, "restore": False, "metrics": {"alerts": True}})

@@ -35,6 +35,10 @@ restore: false
 #         streams:
 #           marketing: {topics: [news]}
 settings: {}
+# The Job also fails if `settings` omits a tenant, stream or topic that has opt-outs and adds
+# another, because opt-outs do not follow a rename. If the two are unrelated, set this for one
+# upgrade. It passes --unrelated.
+settingsUnrelated: false
 
 # Further configuration keys for every node (Docs/reference/configuration.md), such as
 # `trusted_proxies: [10.42.0.0/16]`. They override what the chart sets. The ports that the chart

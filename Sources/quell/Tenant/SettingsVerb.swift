@@ -71,8 +71,8 @@ struct SettingsVerb: ParsableCommand {
         @Flag(
             name: .long,
             help: """
-                Delete an item that has opt-outs although the file also adds one. The opt-outs do \
-                not apply to the new item.
+                Add an item although the file omits one that has opt-outs. The opt-outs do not \
+                apply to the new item.
                 """
         )
         var unrelated: Bool = false
@@ -105,7 +105,6 @@ struct SettingsVerb: ParsableCommand {
                 )
             }
             if !unrelated, let cause = plan.suspectedRename { try refuse(cause) }
-            if !unrelated, let warning = plan.suspectedCopy { note("warning: \(warning)") }
             for stream in plan.noLongerEssential {
                 note(
                     "warning: the stream \(stream) will no longer be essential, so its unsubscribe "

@@ -70,7 +70,7 @@ def test_a_rename_is_refused_and_can_be_reverted(one, streams, deleted):
     assert "--unrelated" in done.stderr and "`title`" in done.stderr
     done = shop.apply(renamed, "--prune", "--dry-run", "--json")
     assert json.loads(done.stdout)["changes"][-1]["opt_outs"] == 2 and "--unrelated" in done.stderr
-    assert "will not carry over" in shop.apply(renamed, "--dry-run").stderr
+    assert f"omits {deleted.format(shop.name)} (2 opt-outs)" in shop.apply(renamed, code=64).stderr
     assert shop.exported() == before
 
     shop.apply(renamed, "--prune", "--yes", "--unrelated")
@@ -81,6 +81,18 @@ def test_a_rename_is_refused_and_can_be_reverted(one, streams, deleted):
     assert [shop.api.decision(who) for who in (shop.reader, late, back)] == [
         "deny", "deny", "allow"]
     assert shop.exported() == before
+
+
+def test_without_prune_only_omitted_opt_outs_stop_an_addition(one):
+    shop = Shop(one)
+    shop.apply({"streams": {"marketing": {"topics": ["news", "deals"]}}})
+    shop.apply({"streams": {"marketing": {"topics": ["deals"]}}})
+    added = {"streams": {"marketing": {"topics": ["events"]}}}
+    shop.apply(added, code=64)
+    assert "events" not in shop.exported()
+    shop.apply(added, "--unrelated")
+    assert [shop.api.decision(shop.reader, topic=topic) for topic in ("news", "events")] == [
+        "deny", "allow"]
 
 
 def test_a_revert_cannot_lose_the_opt_outs_of_the_new_name(one):
@@ -94,7 +106,8 @@ def test_a_topic_cannot_leave_the_opt_outs_of_its_stream_behind(one):
     shop = Shop(one)
     shop.api.suppress(address(), topic="*")
     moved = {"streams": {"marketing": {"topics": ["news"]}, "shop": {"topics": ["offers"]}}}
-    assert "whole stream marketing (1)" in shop.apply(moved, "--prune", "--yes", code=64).stderr
+    for flags in ((), ("--prune", "--yes")):
+        assert "whole stream marketing (1)" in shop.apply(moved, *flags, code=64).stderr
     shop.apply({"streams": {"marketing": {"topics": ["news", "deals"]}}}, "--prune", "--yes")
 
 

@@ -21,7 +21,7 @@ spec:
         - -ec
         - |
           until quell tenant list >/dev/null; do sleep 1; done
-          quell settings apply /run/quell/settings/settings.yaml
+          quell settings apply /run/quell/settings/settings.yaml{{ if .Values.settingsUnrelated }} --unrelated{{ end }}
           # A cluster is ready only once it has an API key. The text of this one is discarded.
           keys=`quell key list --tenant "$TENANT"`
           [ -n "$keys" ] || quell key add readiness --tenant "$TENANT" --scopes check >/dev/null
