@@ -10,6 +10,8 @@
 // What the whole list shows comes from a survey of a file. A stream has only its first rows, and
 // after those the rows so far.
 
+internal import Suppression
+
 /// What a look at a list, or at its first rows, has found before any row is decided.
 public struct ListForesight: Sendable {
     /// All rows were looked at.
