@@ -49,9 +49,9 @@ package struct ReviewFolder: Sendable {
     static func read(_ path: String, with reader: inout MailChild) -> ReviewedMail? {
         guard let attributes = try? FileManager.default.attributesOfItem(atPath: path),
             let stored = attributes[.modificationDate] as? Date,
-            let data = FileManager.default.contents(atPath: path)
+            let contents = FileManager.default.contents(atPath: path)
         else { return nil }
-        let bytes: [UInt8] = Array(data)
+        let bytes: [UInt8] = Array(contents)
         var mail: ReviewedMail = ReviewedMail(path: path)
         mail.storedMillis = UInt64(max(stored.timeIntervalSince1970, 0) * 1_000)
         var sender: [UInt8] = []
