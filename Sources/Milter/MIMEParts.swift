@@ -81,6 +81,9 @@ struct MIMEPart {
     let encoding: TransferEncoding
     /// What the part is or belongs to, if that forbids changing it.
     let obstacle: String?
+
+    /// The `obstacle` of an attachment.
+    static let attachment: String = "an attachment"
 }
 
 /// The parts of one message, in order.
@@ -141,7 +144,7 @@ struct MIMEParts {
         if type == "multipart/signed" || type.hasSuffix("pkcs7-mime") { return "a signed part" }
         if type.hasPrefix("multipart/") { return nil }
         let disposition: String = ContentType.token(fields["content-disposition"] ?? [])
-        if disposition == "attachment" || !type.hasPrefix("text/") { return "an attachment" }
+        if disposition == "attachment" || !type.hasPrefix("text/") { return MIMEPart.attachment }
         return encoding == .unknown ? "a part with an unknown transfer encoding" : nil
     }
 

@@ -52,7 +52,10 @@ package enum PlaceholderLint {
         let body: [UInt8] = Array(message[head.range.upperBound...])
         guard let parts = try? MIMEParts(fields: head.fields, body: body) else { return [message] }
         let headers: [[UInt8]] = head.fields.map { HeaderText($0.value).bytes }
-        let leaves: [MIMEPart] = parts.leaves.filter { $0.type.hasPrefix("text/") }
+        // The clients leave attachments as they are, and those hold no footer.
+        let leaves: [MIMEPart] = parts.leaves.filter {
+            $0.type.hasPrefix("text/") && $0.obstacle != MIMEPart.attachment
+        }
         return headers + leaves.map { $0.encoding.decode(body[$0.range]) }
     }
 }
