@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import lmdb
 import pytest
 
-from api import call
+from api import Api, call
 from cluster import BINARY, ROOT, Cluster, eventually, free_block, quell
 from once import built_once
 from scripts import needs_engine
@@ -119,6 +119,13 @@ def serves(node):
         return call(node.http, "GET", "/readyz?for=unsubscribe").status == 200
     except OSError:
         return False
+
+
+def denies(node, readers):
+    """True once a node that has just started denies all of them; it may never allow one."""
+    said = {each["decision"] for each in Api(node).check_many(readers)}
+    assert "allow" not in said, node.name
+    return said == {"deny"}
 
 
 def exported(api, told):

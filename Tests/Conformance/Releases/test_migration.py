@@ -14,16 +14,9 @@ from cluster import BINARY, RELEASE, Cluster, address, eventually, quell
 from member import Ended, Member
 from planted import is_linked
 from releases import NEWEST, RELEASED, formats, needs_released, run_as
-from samples import accept, described, in_place, running
+from samples import accept, denies, described, in_place, running
 
 WAY_BACK = "install 0.9.0 here and on every other node, run `quell upgrade finalize`, and then"
-
-
-def denies(node, readers):
-    """True once the node denies all readers; it may never allow one."""
-    said = {each["decision"] for each in Api(node).check_many(readers)}
-    assert "allow" not in said, node.name
-    return said == {"deny"}
 
 
 def test_a_voter_that_comes_late_raises_its_files_and_catches_up(tmp_path):

@@ -16,8 +16,8 @@ from cluster import Cluster, address, eventually
 from dark import alive
 from joining import joiner
 from samples import (
-    SAMPLES, accept, described, exported, forget_birth, in_place, running, since, start, unpack,
-    upgraded)
+    SAMPLES, accept, denies, described, exported, forget_birth, in_place, running, since, start,
+    unpack, upgraded)
 
 # The time and method of each sample's consents, by commit. Release 0.1.0 stored no time.
 CONSENTS = {
@@ -115,13 +115,6 @@ def answers(node, told):
     eventually(
         lambda: call(node.http, "GET", function["path"]).text == function["body"],
         "the deployed function answers")
-
-
-def denies(node, readers):
-    """True once a node that has just started denies all of them; it may never allow one."""
-    said = {each["decision"] for each in Api(node).check_many(readers)}
-    assert "allow" not in said, node.name
-    return said == {"deny"}
 
 
 def test_a_start_raises_its_format_and_loses_nothing(sample, clock):
