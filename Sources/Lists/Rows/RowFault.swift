@@ -104,7 +104,7 @@ public enum RowFault: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether a row with this fault names somebody whose opt-out may now be missing.
+    /// Whether a row with this fault names a recipient whose opt-out may now be missing.
     public var mayLoseOptOut: Bool {
         [.notUTF8, .wildcard, .incompleteException, .lineTooLong].contains(self)
     }

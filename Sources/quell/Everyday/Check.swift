@@ -22,7 +22,7 @@ struct Check: ParsableCommand {
             by-rule.csv has the rule and the reason for each.
 
             A recipient whom the list itself shows as opted out is denied. If a column is \
-            doubtful, the command allows nobody, exits with code 64 and names the flag that \
+            doubtful, the command allows no row, exits with code 64 and names the flag that \
             decides. Where a frequency cap would count the mail, --file needs --message, \
             --preview or --no-preview.
 
