@@ -57,7 +57,7 @@ listen: 127.0.0.1
 admin_listen: 127.0.0.1
 # IP address of a listener that serves only metrics and health checks.
 metrics_listen: "off"
-# Whether /metrics on the admin listener needs an admin key. It names all tenants.
+# Whether /metrics on the admin listener needs an admin key on loopback too.
 admin_metrics_auth: false
 # IP address of a plain listener that serves only the ACME challenges in acme_dir.
 acme_listen: "off"
@@ -109,7 +109,7 @@ tls_min_version: 1.2
 
 # --- Proxies and load balancers ------------------------------------------------------------------
 
-# Base URL of unsubscribe links. Default: http://ADVERTISE:HTTP_PORT.
+# Base URL of unsubscribe links. Without it, the node creates no links.
 # public_url: https://unsubscribe.example.com
 # Networks whose X-Forwarded-For header identifies the client for rate limits, or `none`.
 trusted_proxies: [127.0.0.0/8, "::1"]
@@ -169,11 +169,12 @@ backup_keep: 14
 # backup_upload_command: rclone --config /etc/quell/rclone.conf copyto "%p" offsite:my-bucket/%f
 # Time that the command may take, plus a second for each 100 kB of the file.
 backup_upload_timeout: 60s
-# File on another disk, with which the node detects that its own disk was restored from a snapshot.
+# File with which the node detects that its data is an old copy, or `off`. Default: `witness` in the
+# directory `founding` beside this file. If you restore snapshots of machines, use another disk.
 # witness: /mnt/other/quell
 # If true, voters that restart together fail closed until they can read their witness files.
-# If false, they wait for 5 seconds. Set it to true with `witness`.
-witness_required: false
+# If false, they wait for 5 seconds. Default: true.
+# witness_required: true
 
 # --- Functions -----------------------------------------------------------------------------------
 
@@ -203,5 +204,7 @@ log_level: info
 log_format: text
 # Where to log each HTTP request: `off`, `stdout` or a file, which SIGHUP reopens.
 access_log: "off"
+# The same for each message that a rule or frequency cap stopped, or whose decision was `unknown`.
+decision_log: "off"
 # What to copy from functions' logs: `off`, `failures`, or `all`, which may include addresses.
 function_log: "off"

@@ -109,6 +109,14 @@ int quell_hmac(int algorithm, const byte *key, int key_count, const byte *bytes,
     return host_hmac(algorithm, key, key_count, bytes, count, out);
 }
 
+/* Likewise for guests that use SignatureAlgorithm. */
+__attribute__((import_module("quell1"), import_name("verify")))
+int host_verify(int, const byte *, int, const byte *, int, const byte *, int);
+int quell_verify(int algorithm, const byte *key, int key_count, const byte *signature,
+                 int signature_count, const byte *bytes, int count) {
+    return host_verify(algorithm, key, key_count, signature, signature_count, bytes, count);
+}
+
 /* Likewise for guests that use LookupTable. */
 __attribute__((import_module("quell1"), import_name("lookup")))
 int host_lookup(const byte *, int, const byte *, int, byte *, int);

@@ -105,7 +105,10 @@ if [[ ! -f $tarball ]]; then
 fi
 [[ $(sha256sum <"$tarball") == "$sha256  -" ]] || fail "$tarball: its SHA-256 is not $sha256"
 tar -xf "$tarball" -C "$work" --strip-components=1
-sed -i '/^ *has_time = TRUE;$/a #include <date_offset.h>' "$work/quickjs.c"
+sed -i -e '/^ *has_time = TRUE;$/a #include <date_offset.h>' \
+    -e '/ js_bigint_asUintN(/,/^}/s/^ *return res;$/#include <bigint_unsigned.h>\n&/' \
+    -e '/^ *a_mant = js_bigint_get_mant_exp(ctx, &f, a);$/a #include <bigint_order.h>' \
+    -e '/^ *shift = bit_pos % JS_LIMB_BITS;$/a #include <bigint_digit.h>' "$work/quickjs.c"
 cp "$work/LICENSE" "$out/LICENSE.quickjs"
 provide_esbuild
 
@@ -127,7 +130,7 @@ if [[ ! -d $objects ]]; then
 fi
 
 sizes=()
-for name in globals library crypto testing warm_up; do
+for name in globals library crypto public_keys testing warm_up; do
     esbuild $own/library/$name.ts --bundle --format=esm --target=es2021 --minify-whitespace \
         --minify-syntax --log-level=warning "--outfile=$work/$name.js"
     sizes+=("-D${name^^}_BYTES=$(wc -c <"$work/$name.js")")

@@ -177,7 +177,7 @@ groups:
           description: >-
             A worker thread's queue was full, so the thread had no lease until it caught up.
             Meanwhile its checks returned unknown, never a wrong result. The thread stalled, or
-            writes arrive too fast for it. First: `curl -s ADMIN/metrics | grep quell_loop_`.
+            writes arrive too fast for it. First: `curl -s NODE:8107/metrics | grep quell_loop_`.
 
       - alert: QuellStateDamaged
         expr: increase(quell_state_damaged_total[1h]) > 0
@@ -305,7 +305,7 @@ groups:
           summary: '{{ $labels.instance }} is overloaded and refuses {{ $value | humanize }} writes per second'
           description: >-
             The node's write queue is full, or checkpoints are behind. Slow the clients down, or add
-            nodes. First: `curl -s ADMIN/metrics | grep -E "lag|overlay"`.
+            nodes. First: `curl -s NODE:8107/metrics | grep -E "lag|overlay"`.
 
       - alert: QuellCallerMistaken
         expr: increase(quell_write_refusals_total{cause=~"other_body|unobserved"}[1h]) > 10
@@ -688,6 +688,16 @@ groups:
           description: >-
             Background repair fixes the differences that it finds, so the peer is probably
             unreachable or has damaged records. First: `quell repair`.
+
+      - alert: QuellRepairOverdue
+        expr: quell_repair_clean_age_seconds > 86400
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} has not compared equal with any peer for a day'
+          description: >-
+            Nothing proves that this node has the same records as the others. Its comparisons fail,
+            or repair_interval is 0 or too long. First: `quell repair`.
 
       - alert: QuellRepairFindsDifferences
         expr: increase(quell_repair_differences_total[1h]) > 0

@@ -269,6 +269,16 @@ tests:
         eval_time: 70m
         exp_samples: [{labels: '{instance="n1"}', value: 1}]
 
+  - name: a node that returns after days has an hour to compare
+    interval: 1m
+    input_series:
+      - {series: 'quell_repair_clean_age_seconds{instance="n1"}', values: '90000+60x100'}
+      - {series: 'quell_repair_clean_age_seconds{instance="n2"}', values: '90000+60x30 30x70'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="QuellRepairOverdue", alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{labels: '{instance="n1"}', value: 1}]
+
   - name: connections near the limit of all loops
     interval: 1m
     input_series:

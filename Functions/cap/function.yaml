@@ -1,9 +1,9 @@
-# At most three marketing messages to a person in 24 hours. Deploy it with `--name cap`, so that it
-# runs beside a rule named `check`.
-name: check
-version: 1.0.0
+# At most three marketing messages to a person in 24 hours.
+name: cap
+version: 1.1.0
 abi: 1
 kind: check
+classes: [marketing, transactional]
 isolation: reset
 state:
   lifetime: 24h              # how long a message counts: 1m to 35d

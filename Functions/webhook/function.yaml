@@ -5,7 +5,7 @@
 # A function of kind http that may stage is asked only by whoever proves who he is: with an API key
 # of scope `suppress`, or as `callers` says. It suppresses at that one's tenant.
 name: webhook
-version: 3.2.0
+version: 3.3.0
 abi: 1
 kind: http
 isolation: strict          # a fresh instance for each request

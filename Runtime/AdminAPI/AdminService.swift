@@ -111,7 +111,7 @@ package final class AdminService: HTTPService {
     package func plan(head: borrowing RequestHead, bytes: Span<UInt8>) -> BodyPlan {
         // Whoever is no admin is answered by the head alone, on every path.
         do {
-            guard case (let route, _?) = try admitted(head, bytes) else { return .unread }
+            guard case (let route, _?) = try admitted(head, bytes, nil) else { return .unread }
             switch route {
             case .route(.backup), .route(.people):
                 return .whole(limit: NodeAPI.Limits.batchBodyBytes)
@@ -130,7 +130,7 @@ package final class AdminService: HTTPService {
         into answer: inout HTTPAnswer
     ) -> Disposition {
         do {
-            let (endpoint, asker) = try admitted(head, bytes)
+            let (endpoint, asker) = try admitted(head, bytes, exchange)
             if asker != nil, let refusal = apiKey(keyText(head, bytes))?.refusal(at: now()) {
                 throw refusal.refused
             }
@@ -438,13 +438,24 @@ package final class AdminService: HTTPService {
     /// The route that a head means, and whose key asks where it needs one.
     private func admitted(
         _ head: borrowing RequestHead,
-        _ bytes: Span<UInt8>
+        _ bytes: Span<UInt8>,
+        _ exchange: Exchange?
     ) throws(Refused) -> (AdminEndpoint, Asker?) {
         let path = bytes.extracting(head.path.range)
         guard let route = AdminEndpoint.find(path, head.method) else { throw .noAdminPath }
-        let isProtected: Bool = config.adminMetricsNeedKey && route == .route(.metrics)
+        let isRead: Bool = [.get, .head].contains(head.method)
+        let isProtected: Bool =
+            route == .route(.metrics) && isRead
+            && (config.adminMetricsNeedKey || exchange.map(listener.isLocal) != true)
         let access: Access = isProtected ? .admin : route.row.access
         let text: [UInt8]? = keyText(head, bytes)
+        if isProtected, text == nil {
+            throw Refused(
+                .unauthorized,
+                "Metrics name tenants, so they need an admin key on this port. Let Prometheus "
+                    + "scrape the port of `metrics_listen`, which needs no key."
+            )
+        }
         let takesAPIKey: Bool =
             [.viewing, .supporting, .listingAddresses, .signingUp].contains(access)
         if takesAPIKey, route.needsMember, let text, catalog.isUnknownKey(text.span),

@@ -22,6 +22,8 @@ package protocol AdminListener: AnyObject {
     func complete(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void)
     /// Whether the client has stopped waiting for the response.
     func isAbandoned(_ exchange: Exchange) -> Bool
+    /// Whether the client is on loopback, and no proxy has forwarded its request.
+    func isLocal(_ exchange: Exchange) -> Bool
     /// Passes a request to a worker thread, which responds to it; false if that thread is busy.
     func relay(_ route: AdminRoute, _ call: Call, as key: KnownKey, _ exchange: Exchange) -> Bool
 }
@@ -150,6 +152,8 @@ package protocol NodeMonitor: AnyObject {
     /// Suppression records, own writes that lack a majority, and domains on probation.
     func counts() -> (marks: Int, owed: Int, probations: Int)
     func currentTraffic() -> TrafficHistory
+    /// The newest format of a node's release; nil if the node has not reported it.
+    func reportedFormat(of node: NodeID) -> UInt16?
     /// The text of `/metrics`.
     func metricsPage() -> [UInt8]
 }
@@ -218,6 +222,7 @@ package protocol RepairControl: AnyObject {
     /// Differences that the running repair has found, and those that it has resolved.
     var progress: (found: Int, settled: Int) { get }
     var isDamaged: Bool { get }
+    var record: RepairRecord { get }
     /// This node is damaged, and no peer can repair it.
     var isStranded: Bool { get }
     /// Queues a repair; false if too many wait.

@@ -1,7 +1,7 @@
-// A day of this node's traffic, minute by minute, and the lists that come in: for the console.
+// A day of the fleet's traffic, minute by minute, and the lists that come in: for the console.
 //
-// In memory alone, and made of counters that are there anyway. Months, and the sum of all nodes,
-// are for Prometheus (Deploy/monitoring).
+// In memory alone, and made of counters that are there anyway. Months are for Prometheus
+// (Deploy/monitoring).
 
 package import Suppression
 

@@ -1,4 +1,4 @@
-// `GET /v1/traffic`: this node's last day minute by minute, and the last list of each tenant.
+// `GET /v1/traffic`: the fleet's last day minute by minute, and the last list of each tenant.
 //
 // The minutes count the requests of all tenants, so a tenant's own key gets none.
 

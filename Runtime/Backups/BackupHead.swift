@@ -5,11 +5,13 @@
 //     cluster ID u64 | time made u64 | complete until u64 | number of records u64
 //     parent: SHA-256 of its header, time made u64; zeros in a full backup
 //     length u16, the durable writes and the covered writes (WitnessSeal.swift)
-//     length u16, file key, encrypted for the recovery key | rest: ignored
+//     length u16, file key, encrypted for the recovery key
+//     history (BackupHistory.swift), if stated | rest: ignored
 //
 // See Docs/internals/formats.md, Backup. The key of the chunks is derived from the header too, so a
 // backup with an altered header cannot be decrypted.
 
+import Cluster
 import Suppression
 import Token
 import Wire
@@ -45,7 +47,9 @@ public struct BackupHead: Equatable, Sendable {
     /// The key that decrypts this backup's content, itself encrypted so that only the operator's
     /// recovery key can decrypt it.
     public let sealedKey: [UInt8]
-    /// The SHA-256 of the header, which identifies this backup.
+    /// The history that the header states, or else the one that the backup's era suggests.
+    public let history: BackupHistory
+    /// The SHA-256 of the header without its history, which identifies this backup.
     package private(set) var identity: [UInt8] = []
 
     init(
@@ -55,7 +59,8 @@ public struct BackupHead: Equatable, Sendable {
         marksCount: UInt64,
         parent: Parent?,
         witness: [UInt8],
-        sealedKey: [UInt8]
+        sealedKey: [UInt8],
+        history: BackupHistory = BackupHistory(beganMillis: 0)
     ) {
         self.clusterID = clusterID
         self.madeMillis = madeMillis
@@ -64,11 +69,14 @@ public struct BackupHead: Equatable, Sendable {
         self.parent = parent
         self.witness = witness
         self.sealedKey = sealedKey
+        self.history = history
         identity = digest
     }
 
     /// The header as it is stored in the file.
-    package var encoded: [UInt8] {
+    package var encoded: [UInt8] { encoded(withHistory: true) }
+
+    private func encoded(withHistory: Bool) -> [UInt8] {
         var rest: [UInt8] = []
         rest.append(bigEndian: clusterID)
         rest.append(bigEndian: madeMillis)
@@ -78,6 +86,7 @@ public struct BackupHead: Equatable, Sendable {
         rest.append(bigEndian: parent?.madeMillis ?? 0)
         rest.append(field: witness)
         rest.append(field: sealedKey)
+        if withHistory { history.encode(into: &rest) }
         var out = BackupHead.magic + [BackupHead.version]
         out.append(field: rest)
         return out
@@ -93,9 +102,10 @@ public struct BackupHead: Equatable, Sendable {
         return copy
     }
 
+    /// Omits the history, so that readers that ignore it find the same parent for an increment.
     private var digest: [UInt8] {
         var digest = FileDigest()
-        digest.update(encoded)
+        digest.update(encoded(withHistory: false))
         return digest.bytes
     }
 
@@ -143,6 +153,13 @@ public struct BackupHead: Equatable, Sendable {
             parent = identity.contains { $0 != 0 } ? before : nil
             witness = try cursor.field(bytes, limit: Int(UInt16.max))
             sealedKey = try cursor.field(bytes, limit: 512)
+            if cursor.offset < bytes.count {
+                history = try BackupHistory(bytes, at: &cursor)
+            } else {
+                // The list of durable writes begins with its era.
+                let number: UInt32 = witness.prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
+                history = BackupHistory(openedBy: Era(number: number))
+            }
         } catch { throw .damaged }
         guard max(madeMillis, wholeMillis, parent?.madeMillis ?? 0) < Limits.backupMillisEnd else {
             throw .damaged

@@ -35,6 +35,7 @@ package struct BackupOrder: Sendable {
     let parent: BackupHead?
     package let secret: ClusterSecret
     package let clusterID: UInt64
+    let history: BackupHistory
     package let sketchKey: SketchKey
     let lock: RecoveryLock
     /// The database has every write that was acknowledged before this time; 0 if unknown.
@@ -57,6 +58,7 @@ package struct BackupOrder: Sendable {
         parent: BackupHead?,
         secret: ClusterSecret,
         clusterID: UInt64,
+        history: BackupHistory,
         sketchKey: SketchKey,
         lock: RecoveryLock,
         wholeMillis: UInt64,
@@ -72,6 +74,7 @@ package struct BackupOrder: Sendable {
         self.parent = parent
         self.secret = secret
         self.clusterID = clusterID
+        self.history = history
         self.sketchKey = sketchKey
         self.lock = lock
         self.wholeMillis = wholeMillis
@@ -360,7 +363,8 @@ private struct BackupWriter {
                 lock: order.lock.publicKey,
                 purges: inherited ?? order.finishedPurges
             ),
-            sealedKey: try order.lock.seal(key)
+            sealedKey: try order.lock.seal(key),
+            history: order.history
         )
         headBytes = head.encoded
         identity = head.identity

@@ -30,9 +30,15 @@ struct Inheritance {
     init(_ stored: [Register]) {
         var signatories = Signatories()
         _ = signatories.keep(stored.map(\.unfiled)) { $0.isWhollySigned }
-        // Settings about the cluster key are dropped, because a restore creates a new key.
+        // Settings about the cluster key are dropped, because a restore creates a new key. The
+        // record of a leak stays, because the link secrets that it exposed stay too.
+        func isKept(_ register: Register) -> Bool {
+            guard register.name.starts(with: "cluster-key/".utf8) else { return true }
+            guard case .clusterKey(_, let leakedMillis, _)? = register.setting else { return false }
+            return register.final && leakedMillis > 0
+        }
         settings = signatories.believed.values
-            .filter { !$0.isOfFounding && !$0.name.starts(with: "cluster-key/".utf8) }
+            .filter { !$0.isOfFounding && isKept($0) }
             .filter { !$0.isSiteKey }
             .sorted { $0.name.lexicographicallyPrecedes($1.name) }
         admins = (signatories.roster?.admins ?? []).suffix(Cluster.Limits.rosterKeysCount - 1)

@@ -62,6 +62,9 @@ enum Limits {
     static let witnessBackupsCount = 16
     /// Milliseconds between two reads of the witness file: as often as it is written.
     static let witnessReadMillis: Int = 1_000
+    /// Milliseconds that a stopping node waits for its last write of the witness file: a few
+    /// flushes of a disk.
+    static let witnessCloseMillis: Int = 1_000
     /// Foreign witness files that one run of a node renames: a restore causes one, but two clusters
     /// that share a path would fill the disk.
     static let witnessSetAsideCount: Int = 4

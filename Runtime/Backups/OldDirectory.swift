@@ -56,8 +56,14 @@ struct OldDirectory {
     ) throws -> UInt64? {
         let opened = try Store.open(directory: directory) { _ in }
         defer { _ = opened.store.close(deadlineMillis: 0) }
-        let found: ClusterSecret? = try secret(opened.registers)
+        var signatories = Signatories()
+        _ = signatories.keep(opened.registers.map(\.unfiled)) { $0.isWhollySigned }
+        let found: ClusterSecret? = try secret(signatories)
         if let found { try filling.take(found) }
+        let settings: [[UInt8]: Register] = signatories.believed
+        if let history = BackupHistory(Eras(settings.values), setting: { settings[$0] }) {
+            try filling.take(history, of: path)
+        }
         // The cluster secret shows which cluster a directory belongs to. If the secret is lost,
         // accept the directory only if it shares a node ID with an earlier source of this restore.
         let nodes: [NodeID] = [opened.nodeID] + opened.heldSet.entries.map(\.origin.node)
@@ -90,9 +96,7 @@ struct OldDirectory {
         return isDamaged ? nil : opened.lastNote?.wholeMillis ?? 0
     }
 
-    private func secret(_ registers: [Register]) throws -> ClusterSecret? {
-        var signatories = Signatories()
-        _ = signatories.keep(registers.map(\.unfiled)) { $0.isWhollySigned }
+    private func secret(_ signatories: Signatories) throws -> ClusterSecret? {
         let keys = ClusterKeys(clusterKey, signatories.believed.values)
         guard keys.secret == nil, keys.isSealed else { return keys.secret }
         throw StorageError.unsupported(

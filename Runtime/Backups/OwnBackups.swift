@@ -85,6 +85,8 @@ package struct BackupSchedule {
 /// The state that the node keeps in memory between scheduled backups.
 final class BackupMemory: Sendable {
     let heads = HeadCache()
+    /// The node's history; nil until the node knows its cluster.
+    let history: Mutex<BackupHistory?> = Mutex(nil)
     /// The identity of the newest full backup that was uploaded.
     let uploadedFull: Mutex<[UInt8]?> = Mutex(nil)
     /// Locked while an increment is made alongside a full backup, so that the files that the
@@ -122,11 +124,15 @@ package struct BackupPlace: Sendable {
     package let recent: RecentBackups = RecentBackups()
     package let watch: BackupWatch = BackupWatch()
 
-    /// Lists the cluster's backups in the directory, with each header's `witness` field left empty.
+    /// Sets the node's history; the schedule and the uploads ignore the backups of any other.
+    package func follow(_ history: BackupHistory) { memory.history.withLock { $0 = history } }
+
+    /// Lists the backups of the node's history, with each header's `witness` field left empty.
     func backups(of clusterID: UInt64) throws -> BackupFolder.Listing {
         let all = try BackupFolder.backups(in: folder, of: clusterID, read: memory.heads.head)
         memory.heads.keep(only: all.found)
-        return all
+        guard let own: BackupHistory = memory.history.withLock({ $0 }) else { return all }
+        return (BackupHistories(all.found, own: own).group(of: own)?.links ?? [], all.strange)
     }
 
     /// Reads the directory to decide which backup is due, and warns about files that it ignores.
@@ -188,7 +194,8 @@ package struct BackupPlace: Sendable {
         // Keep the last uploaded full backup and its increments, even if they have expired. New
         // increments build on them until a newer full backup is uploaded.
         let base: BackupChains.Link? = chains.tip(ofFull: memory.uploadedFull.withLock { $0 })
-        let expired: [String] = chains.expired(keeping: keepCount)
+        let all = try BackupFolder.backups(in: folder, of: head.clusterID, read: memory.heads.head)
+        let expired: [String] = BackupHistories(all.found).expired(keeping: keepCount, after: head)
         var spared: Set<String> = []
         if let base, expired.contains(base.path) {
             spared = Set(chains.chain(to: base).links.map(\.path))

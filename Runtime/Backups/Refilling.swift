@@ -17,6 +17,8 @@ struct Refilling {
     private(set) var registers: [[UInt8]: Register] = [:]
     private(set) var files: [(name: String, bytes: [UInt8])] = []
     private(set) var secret: ClusterSecret?
+    /// The history that is being restored; nil until a source has determined it.
+    var history: BackupHistory?
     /// The IDs of the nodes that made the writes restored so far.
     private(set) var nodes: Set<NodeID> = []
     /// The totals from the final row of the backup being read; nil until that row has been read.
@@ -82,6 +84,14 @@ struct Refilling {
     mutating func take(_ secret: ClusterSecret) throws(BackupFault) {
         guard self.secret == nil || self.secret == secret else { throw .otherCluster }
         self.secret = secret
+    }
+
+    /// Records the history of a data directory, and throws if another one is being restored.
+    mutating func take(_ own: BackupHistory, of path: String) throws(RestoreFailure) {
+        if let history, !own.includes(history), !history.includes(own) {
+            throw RestoreFailure(path, of: own, insteadOf: history)
+        }
+        history = history ?? own
     }
 
     /// Adds a function's file, replacing any file of that name from an earlier source.

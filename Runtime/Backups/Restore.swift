@@ -44,6 +44,8 @@ public struct RestoreOrder: Sendable {
     public let endsAdminKeys: Bool
     /// Backups made after this time are left out.
     let untilMillis: UInt64?
+    /// The history to restore; nil for the newest, unless it has a rival.
+    let history: BackupHistory?
 
     /// Collects the parameters of a restore; `run` performs it.
     public init(
@@ -56,7 +58,8 @@ public struct RestoreOrder: Sendable {
         name: String,
         zone: String,
         endsAdminKeys: Bool,
-        untilMillis: UInt64? = nil
+        untilMillis: UInt64? = nil,
+        history: BackupHistory? = nil
     ) {
         self.sources = sources
         self.directory = directory
@@ -68,6 +71,7 @@ public struct RestoreOrder: Sendable {
         self.zone = zone
         self.endsAdminKeys = endsAdminKeys
         self.untilMillis = untilMillis
+        self.history = history
     }
 }
 
@@ -102,12 +106,15 @@ extension RestoreOrder {
     ///
     /// - Throws: a `RestoreFailure`, after deleting the files that it has written.
     public func run() throws(RestoreFailure) -> Restored {
-        let found = try RestoreSources(sources, until: untilMillis) { opened($0.sealedKey) != nil }
+        let found = try RestoreSources(sources, until: untilMillis, history: history) {
+            opened($0.sealedKey) != nil
+        }
         var at = ""
         var isBegun = false
         do {
             var filling = try Refilling(directory: directory, collectsRegisters: true)
             isBegun = true
+            filling.history = found.history
             var wholeMillis = found.backups.wholeMillis
             for link in found.backups.links {
                 at = link.path
@@ -209,16 +216,18 @@ extension RestoreOrder {
         let old = inherited.settings
         let admins = endsAdminKeys ? [] : inherited.admins
         let known = Eras(old).known
-        guard let era = Era(after: known, nowMillis: Clock.wallMilliseconds()) else {
+        let nowMillis: UInt64 = Clock.wallMilliseconds()
+        guard let era = Era(after: known, nowMillis: nowMillis) else {
             throw StorageError.unsupported("the clock is wrong: set it, and restore again")
         }
         let slot = VoterSlot(name: name, node: own.node, lowestEpoch: own.epoch, zone: zone)
         // Label the new admin key with the restore's number, to tell it apart from the cluster's
         // original admin key, which is labelled `first`.
         let label = "restore-\(era.number)"
+        let founding: UInt64 = BackupHistory.generation(opening: era, nowMillis: nowMillis)
         var first: [(Setting, UInt64)] = [
             (.era(era, wholeMillis: wholeMillis), era.base + 1),
-            (.clusterSecret(sealed: clusterKey.seal(secret), admins: admins), era.base + 1),
+            (.clusterSecret(sealed: clusterKey.seal(secret), admins: admins), founding),
             (.admin(publicKey: adminKey.publicKey, hash: adminKey.hash, name: label), era.base + 1),
             (.format(UInt16(Version.disk)), era.base + 1),
             (.voters(VoterSet(generation: 1, slots: [slot])), 1),
@@ -275,8 +284,19 @@ extension RestoreOrder {
 }
 
 extension RestoreFailure {
+    /// Refuses a source that belongs to another history than the one being restored.
+    init(_ path: String, of own: BackupHistory, insteadOf chosen: BackupHistory) {
+        self.init(
+            isOfBackup: false,
+            description: "\(path) belongs to the history \(own.name), not to \(chosen.name), and "
+                + "one of the two may be a drill. Name only sources of the real cluster, and "
+                + "choose its history with --history \(own.name) or --history \(chosen.name)"
+        )
+    }
+
     init(_ error: some Error, _ path: String) {
         switch error {
+        case let failure as RestoreFailure: self = failure
         case let fault as BackupFault:
             self.init(isOfBackup: true, description: "\(path): \(fault)")
         case is TokenError, is DecodeError:

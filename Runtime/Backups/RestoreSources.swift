@@ -5,14 +5,19 @@
 //     any other directory         a directory of backups, of which the most complete chain and
 //                                 all later files are used
 //
-// With `--until`, backups made after that time are excluded before the most complete chain is
-// chosen.
+// All sources must belong to one history (BackupHistories.swift). With `--until`, backups made
+// after that time are excluded before the most complete chain is chosen.
 
 import Foundation
 import Wire
 
 /// The sources of one restore.
 struct RestoreSources {
+    /// A backup file or a directory of backups, and the backups in it.
+    private typealias Source = (path: String, found: [BackupChains.Link])
+
+    /// The history to restore; nil if only the data directories can tell.
+    let history: BackupHistory?
     /// The backups, whose checksums have been verified.
     let backups: BackupChains
     /// Data directories.
@@ -23,16 +28,21 @@ struct RestoreSources {
     let isComplete: Bool
 
     /// Verifies all backups; `opens` says whether the recovery key can decrypt a given one.
-    init(_ paths: [String], until: UInt64?, opens: (BackupHead) -> Bool) throws(RestoreFailure) {
+    init(
+        _ paths: [String],
+        until: UInt64?,
+        history named: BackupHistory?,
+        opens: (BackupHead) -> Bool
+    ) throws(RestoreFailure) {
         var cutoff = Cutoff(millis: until ?? .max)
-        var (files, directories) = ([String](), [String]())
+        var directories: [String] = []
+        var sources: [Source] = []
         var skipped: [BackupFolder.Strange] = []
         for path in paths {
             if !BackupFolder.isFolder(path) {
-                // Keep a file whose header cannot be read, so that the checksum pass below reports
-                // the error.
-                let head: BackupHead? = try? BackupFile(path).head
-                if head.map({ cutoff.admits($0) }) ?? true { files.append(path) }
+                let head: BackupHead
+                do { head = try BackupFile(path).head } catch { throw RestoreFailure(error, path) }
+                sources.append((path, [(path, head)]))
             } else if FileManager.default.fileExists(atPath: path + "/state.mdb") {
                 guard until == nil else {
                     throw RestoreFailure(
@@ -42,7 +52,21 @@ struct RestoreSources {
                 }
                 directories.append(path)
             } else {
-                files += try RestoreSources.latest(in: path, &cutoff, &skipped)
+                sources.append((path, try RestoreSources.backups(in: path, &skipped)))
+            }
+        }
+        let histories: BackupHistories = BackupHistories(sources.flatMap(\.found))
+        let chosen: BackupHistories.Group? = try RestoreSources.choose(named, histories, cutoff)
+        let own: Set<String> = Set(chosen?.links.map(\.path) ?? [])
+        var files: [String] = []
+        for (path, found) in sources {
+            let admitted = found.filter { own.contains($0.path) && cutoff.admits($0.head) }
+            files += BackupChains(admitted).latest.links.map(\.path)
+            // Without --history, no source is left out as a whole, unless --until excludes it.
+            if named == nil, let chosen, !found.contains(where: { own.contains($0.path) }),
+                let other = found.first(where: { $0.head.madeMillis <= cutoff.millis })
+            {
+                throw RestoreFailure(path, of: other.head.history, insteadOf: chosen.history)
             }
         }
         var links: [BackupChains.Link] = []
@@ -71,19 +95,48 @@ struct RestoreSources {
         }
         backups = chains
         self.directories = directories
+        history = chosen?.history ?? named
+        var choice: [String] = []
+        if let chosen, histories.groups.count > 1 {
+            choice = [
+                "restoring only the history \(chosen.history.name). If that was a drill, restore "
+                    + "again with another:" + histories.listing
+            ]
+        }
         let missing: [String] = cutoff.missing(after: chains)
         remarks =
-            skipped.map { "\($0.path) \($0.fault)" } + chains.holes + missing
+            choice + skipped.map { "\($0.path) \($0.fault)" } + chains.holes + missing
             + cutoff.remarks(about: chains)
         isComplete =
             !chains.hasOpenGap && missing.isEmpty && skipped.allSatisfy { $0.fault == .future }
     }
 
-    private static func latest(
+    /// Returns the history to restore and its backups; nil if no source is a backup.
+    private static func choose(
+        _ named: BackupHistory?,
+        _ histories: BackupHistories,
+        _ cutoff: Cutoff
+    ) throws(RestoreFailure) -> BackupHistories.Group? {
+        guard let oldest: BackupHistories.Group = histories.groups.first else { return nil }
+        let why: String
+        if let named {
+            if let group: BackupHistories.Group = histories.group(of: named) { return group }
+            why = "no backup belongs to the history \(named.name). These histories have backups:"
+        } else {
+            // Backups after the cutoff count too, because they show that a history was still live.
+            let newest: BackupHistories.Group = histories.newest(until: cutoff.millis) ?? oldest
+            guard histories.hasRival(newest) else { return newest }
+            why =
+                "the backups come from clusters that ran at the same time, as production and a "
+                + "restore drill do. Choose the real one:"
+        }
+        throw RestoreFailure(isOfBackup: false, description: why + histories.listing)
+    }
+
+    private static func backups(
         in folder: String,
-        _ cutoff: inout Cutoff,
         _ skipped: inout [BackupFolder.Strange]
-    ) throws(RestoreFailure) -> [String] {
+    ) throws(RestoreFailure) -> [BackupChains.Link] {
         let all: (found: [BackupChains.Link], strange: [BackupFolder.Strange])
         do { all = try BackupFolder.backups(in: folder, of: nil) } catch {
             throw RestoreFailure(error, folder)
@@ -99,7 +152,7 @@ struct RestoreSources {
             throw RestoreFailure(isOfBackup: false, description: "\(folder) \(why)")
         }
         skipped += all.strange
-        return BackupChains(all.found.filter { cutoff.admits($0.head) }).latest.links.map(\.path)
+        return all.found
     }
 }
 

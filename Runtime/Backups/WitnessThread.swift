@@ -57,27 +57,33 @@ package final class WitnessThread: Sendable {
 
     private let shared: Mutex<Shared>
     private let work: DispatchSemaphore = DispatchSemaphore(value: 0)
+    private let ended: DispatchSemaphore = DispatchSemaphore(value: 0)
     private let file: String
+    private let isDefault: Bool
     /// Unique, because several nodes may share one witness file.
     private let draft: String
     private let record: String
+    /// What the record calls the file; the default file keeps its name when a node is moved.
+    private let name: [UInt8]
 
-    /// Starts the thread for the witness file `file`.
-    package init(file: String, dataDirectory: String) {
+    /// Starts the thread for the witness file `file`; `record` is its record in the data directory.
+    package init(file: String, isDefault: Bool, record: String) {
         self.file = file
+        self.isDefault = isDefault
+        name = Array((isDefault ? "default" : file).utf8)
         draft = "\(file).\(UUID().uuidString).part"
-        let record: String = dataDirectory + "/witness-path"
         self.record = record
         var first: Status = Status(respondedNanos: Clock.kernelNanoseconds())
         switch WitnessThread.read(record) {
         case .missing: break
         case .unreadable: first.isRecorded = true
-        case .bytes(let path): first.isRecorded = path == Array(file.utf8)
+        case .bytes(let path): first.isRecorded = path == name
         }
         shared = Mutex(Shared(status: first))
         let thread: Thread = Thread { [self] in
             nameThread("witness")
             run()
+            ended.signal()
         }
         thread.start()
     }
@@ -103,17 +109,18 @@ package final class WitnessThread: Sendable {
         }
     }
 
-    /// Stops the thread, because the node is exiting.
+    /// Stops the thread, and waits briefly until it has written the pending replacement.
     package func close() {
         shared.withLock { $0.isClosed = true }
         work.signal()
+        _ = ended.wait(timeout: .now() + .milliseconds(Limits.witnessCloseMillis))
     }
 
     private func run() {
         var setAsideCount: Int = 0
-        while !shared.withLock({ $0.isClosed }) {
+        while true {
             var failure: String?
-            let next: Replacement? = shared.withLock { $0.next }
+            let (next, isLast): (Replacement?, Bool) = shared.withLock { ($0.next, $0.isClosed) }
             if next?.keepsOld == true, setAsideCount >= Limits.witnessSetAsideCount {
                 failure = "another cluster or program keeps replacing it"
             } else if let next {
@@ -121,6 +128,7 @@ package final class WitnessThread: Sendable {
                     failure = WitnessThread.cause(error.code)
                 }
             }
+            if isLast { return }
             publish(WitnessThread.read(file), writeFailure: failure)
             _ = work.wait(timeout: .now() + .milliseconds(Limits.witnessReadMillis))
         }
@@ -136,23 +144,30 @@ package final class WitnessThread: Sendable {
     }
 
     private func write(_ next: Replacement, _ setAsideCount: inout Int) throws(DiskError) {
+        // A node may have been moved without the directory. If this fails, so does the draft.
+        if isDefault { _ = unsafe mkdir((file as NSString).deletingLastPathComponent, 0o755) }
         // The draft comes first: if a disk is mounted after the comparison, the rename fails.
         let new: DurableFile = try DurableFile(draft: draft, mode: 0o644)
         try new.write(next.new)
         try new.finish()
-        guard WitnessThread.read(file) == next.old else { return }
-        if next.keepsOld {
+        let found: Content = WitnessThread.read(file)
+        // A stopping node has no time to judge what it has just written itself.
+        let isOwn: Bool = shared.withLock { $0.isClosed && found == .bytes($0.written) }
+        guard found == next.old || isOwn else { return }
+        if next.keepsOld, !isOwn {
             try DurableFile.move(file, to: "\(file).\(Clock.wallMilliseconds()).unknown")
             setAsideCount += 1
         }
         try new.commit(as: file)
         let isRecorded: Bool = shared.withLock { shared in
             shared.written = next.new
-            if next.old == .missing { shared.status.isSubstitute = shared.status.isRecorded }
+            if found == .missing, !isDefault {
+                shared.status.isSubstitute = shared.status.isRecorded
+            }
             return shared.status.isRecorded
         }
         guard !isRecorded else { return }
-        try DurableFile.replace(record, with: Array(file.utf8), mode: 0o600)
+        try DurableFile.replace(record, with: name, mode: 0o600)
         shared.withLock { $0.status.isRecorded = true }
     }
 

@@ -37,7 +37,10 @@ struct ChangeRow {
         let person = told.key.person.recipient
         let source = live.max { $0.time < $1.time }?.shownSource.name
         cursor = told.cursor.text
-        let ref: [UInt8]? = tenant?.text(of: told.ref, told.refKey ?? told.key)
+        // Only a consent may report an external ID as not suppressed. A site can store an expired
+        // pause, and give any address any ID.
+        let hasExpired: Bool = live.isEmpty && told.mark?.suppressions.isEmpty == false
+        let ref: [UInt8]? = hasExpired ? nil : tenant?.text(of: told.ref, told.refKey ?? told.key)
         let domain: [UInt8]? = ref.flatMap(RuleDomain.name(inReference:))
         var fields: [(name: StaticString, value: Value)] = [
             ("person", .text(Array((hexText(person.high) + hexText(person.low)).utf8))),

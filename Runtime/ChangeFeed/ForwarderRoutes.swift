@@ -31,10 +31,6 @@ package struct ForwarderRoutes {
     package func announce(_ call: Call, _ exchange: Exchange) throws {
         try worker.needMarks()
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: [
-            "service", "stream", "topic", "class", "id", "repair", "lagging", "overdue",
-            "conflicts", "waiting", "undelivered",
-        ])
         let status: ForwarderStatus = try status(in: body)
         let word: String = try body.required("class")
         let classes: [StreamClass] = [.marketing, .transactional]

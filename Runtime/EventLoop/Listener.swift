@@ -12,6 +12,14 @@ internal import Glibc
 public protocol ListenerOwner: AnyObject {
     /// A peer connected; set the stream's owner and start reading, or close it.
     func listener(_ listener: Listener, accepted stream: Stream)
+
+    /// Whether new connections must stay in the kernel's queue until `Listener.resume`.
+    func defersConnections() -> Bool
+}
+
+extension ListenerOwner {
+    /// Takes every connection at once.
+    public func defersConnections() -> Bool { false }
 }
 
 /// A listening TCP socket on a loop; alive until closed.
@@ -27,6 +35,8 @@ public final class Listener: HandleOwner {
     private let cell: UnsafeMutablePointer<uv_tcp_t>
     private var owner: (any ListenerOwner)?
     private var isClosing = false
+    /// While a connection is not accepted, libuv reports no other.
+    private var isDeferring: Bool = false
 
     /// Binds and listens.
     ///
@@ -87,6 +97,12 @@ public final class Listener: HandleOwner {
         unsafe cell.closeHandle()
     }
 
+    /// Offers the owner the connections that it has deferred.
+    public func resume() { if isDeferring, !isClosing { accept() } }
+
+    /// Offers the owner the connections in the kernel's queue, which `close` would reset.
+    public func acceptWaiting() { accept() }
+
     func handleClosed() { owner = nil }
 
     /// Accepts all waiting connections.
@@ -94,10 +110,15 @@ public final class Listener: HandleOwner {
     /// From 1.45 on, libuv accepts only one in each iteration. A health probe would then wait for
     /// one function call for every connection ahead of it.
     private func accept() {
+        isDeferring = owner?.defersConnections() == true
+        guard !isDeferring else { return }
         unsafe admit { unsafe uv_accept(cell.asStream, $0.asStream) == 0 }
         var listening: Int32 = -1
-        for _ in 1..<Limits.acceptBacklogConnections {
-            guard !isClosing, unsafe uv_fileno(cell.asHandle, &listening) == 0 else { return }
+        // Linux queues one connection more than the backlog.
+        for _ in 0...Limits.acceptBacklogConnections {
+            guard !isClosing, unsafe uv_fileno(cell.asHandle, &listening) == 0,
+                owner?.defersConnections() == false
+            else { return }
             let descriptor: Int32 = quell_accept(listening)
             guard descriptor >= 0 else { return }  // libuv deals with any lasting error
             var isOpened: Bool = false

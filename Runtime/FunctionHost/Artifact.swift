@@ -135,10 +135,27 @@ public struct Artifact: Sendable {
         try manifest.check()
     }
 
-    /// Makes it a function of one tenant, which changes its digest.
+    /// Sets a variable that the manifest declares, which changes its digest.
+    package mutating func set(_ variable: Variable) throws(LoadError) {
+        guard signatures.isEmpty else { throw .artifact("it is already signed") }
+        let declared: [String] = manifest.grants.variables.map(\.name)
+        guard declared.contains(variable.name) else {
+            throw .artifact("its function.yaml does not list that name under `variables`")
+        }
+        guard !manifest.grants.deployedVariables.contains(where: { $0.name == variable.name })
+        else { throw .artifact("it is given twice") }
+        manifest.grants.deployedVariables.append(variable)
+        manifest.grants.deployedVariables.sort { $0.name < $1.name }
+        try manifest.check()
+    }
+
+    /// Replaces the `version` of its function.yaml, which changes its digest.
+    package mutating func label(_ version: String) { manifest.version = version }
+
+    /// Makes it a function of one tenant, which changes its digest; `*` leaves it to all.
     public mutating func assign(to tenant: String) throws(LoadError) {
         let name: FunctionName = FunctionName(manifest.spec.name)
-        guard name.tenant != tenant else { return }
+        guard name.tenant ?? "*" != tenant else { return }
         if let owner = name.tenant { throw .artifact("its function.yaml has `tenant: \(owner)`") }
         guard signatures.isEmpty else { throw .artifact("it is already signed") }
         manifest.spec.name = FunctionName(tenant: tenant, local: name.local).text

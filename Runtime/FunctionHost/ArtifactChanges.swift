@@ -10,7 +10,7 @@ extension Manifest {
     /// Lines that only people read, or that follow from the code, or whose effect a call shows.
     private static let freeKeys: Set<Substring> = [
         "version", "message", "javascript", "artifact_bytes", "capabilities", "log_bytes", "table",
-        "variables", "reasons",
+        "variables", "required_variables", "deployed_variables", "reasons",
     ]
     private static let limitKeys: Set<Substring> = [
         "memory_pages", "deadline_ms", "request_bytes", "response_bytes", "host_calls",

@@ -45,6 +45,12 @@ public struct CheckCall: Sendable {
         details.begin()
     }
 
+    /// Sets the seed of the function's random numbers, which is at offset 32 of the request.
+    package mutating func setSeed(_ seed: UInt64) {
+        var header: MutableSpan<UInt8> = request.mutableSpan
+        for at in 0..<8 { header[32 + at] = UInt8(truncatingIfNeeded: seed >> UInt64(8 * at)) }
+    }
+
     /// Adds one item; the caller asks `isFull` first.
     public mutating func append(_ item: CheckItem) {
         request.append(atMost: 32) { out in

@@ -1,4 +1,4 @@
-// The imports that compute something for a guest: hashes, HMAC and the bounce classifier.
+// The imports that compute something for a guest: hashes, signatures and the bounce classifier.
 //
 // They read nothing but their arguments, so a function needs no permission for them. The build
 // lists those that it uses in the manifest.
@@ -8,6 +8,16 @@ import CWasmtime
 import Crypto
 import Foundation
 import FunctionKit
+import Token
+
+extension Limits {
+    /// Bytes that `verify` costs beside its message, at a nanosecond each: RSA with 4,096 bits.
+    fileprivate static let verificationBytes: Int = 200_000
+    /// Bytes of a public key: RSA with 4,096 bits takes 550 with the usual exponent.
+    fileprivate static let publicKeyBytes: Int = 560
+    /// Bytes of an RSA signature, which is as long as its key: 1,024 to 4,096 bits.
+    fileprivate static let rsaSignatureBytes: ClosedRange<Int> = 128...512
+}
 
 extension Capability {
     /// The number of its i32 parameters.
@@ -16,6 +26,7 @@ extension Capability {
         case .log: 3
         case .digest: 4
         case .hmac, .classifyBounce, .lookup: 6
+        case .verify: 7
         }
     }
 
@@ -25,12 +36,13 @@ extension Capability {
         func has(_ text: String) -> Bool { bytes.range(of: Data(text.utf8)) != nil }
         guard isScript else {
             // An import is the names of its module and its function, each behind its length.
-            let imported: [Capability] = [.digest, .hmac, .classifyBounce].filter {
+            let imported: [Capability] = [.digest, .hmac, .verify, .classifyBounce].filter {
                 has("\u{6}quell1\(UnicodeScalar(UInt8($0.rawValue.utf8.count)))\($0.rawValue)")
             }
             return Set(imported)
         }
         var used: Set<Capability> = has("crypto") && has("subtle") ? [.digest, .hmac] : []
+        if !used.isEmpty, ScriptLevel(code).importsPublicKey { used.insert(.verify) }
         if has("classifyBounce") { used.insert(.classifyBounce) }
         return used
     }
@@ -53,8 +65,11 @@ func compute(
     let call = unsafe Computation(host: host, memory: host.memory(of: caller), arguments: arguments)
     do {
         let result: Int =
-            try capability == .classifyBounce
-            ? call.classifyBounce() : call.hash(hasKey: capability == .hmac)
+            switch capability {
+            case .classifyBounce: try call.classifyBounce()
+            case .verify: try call.verify()
+            default: try call.hash(hasKey: capability == .hmac)
+            }
         unsafe values[0].i64 = Int64(UInt32(truncatingIfNeeded: result))
         return nil
     } catch {
@@ -87,6 +102,32 @@ func compute(
         let output: Range<Int> = try place(arguments[arguments.count - 1], result.count)
         unsafe UnsafeMutableRawBufferPointer(rebasing: memory[output]).copyBytes(from: result)
         return result.count
+    }
+
+    /// Returns 1 if the key has signed the message, 0 if not, or -1 for an unknown algorithm.
+    func verify() throws(CallFailure) -> Int {
+        let places: [Range<Int>] = [try input(at: 1), try input(at: 3), try input(at: 5)]
+        guard host.mayCompute(bytes: Limits.verificationBytes + 2 * places[2].count) else {
+            throw .deadline
+        }
+        guard let algorithm = SignatureAlgorithm(rawValue: Int32(clamping: arguments[0])) else {
+            return -1
+        }
+        guard places[0].count <= Limits.publicKeyBytes,
+            places[1].count <= Limits.rsaSignatureBytes.upperBound
+        else { return 0 }
+        let key: [UInt8] = unsafe Array(memory[places[0]])
+        let signature: [UInt8] = unsafe Array(memory[places[1]])
+        let message: [UInt8] = unsafe Array(memory[places[2]])
+        let isValid: Bool =
+            switch algorithm {
+            case .ed25519: ServiceSignature.isValid(ed25519: signature, over: message, key: key)
+            case .ecdsaP256: ServiceSignature.isValid(p256: signature, over: message, key: key)
+            case .rsaPKCS1:
+                Limits.rsaSignatureBytes.contains(signature.count)
+                    && ServiceSignature.isValid(rsa: signature, over: message, der: key)
+            }
+        return isValid ? 1 : 0
     }
 
     /// Returns the raw value of the bounce's class.

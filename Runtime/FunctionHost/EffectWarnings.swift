@@ -29,10 +29,9 @@ extension Guest {
         return reply.discardWarnings(of: version) + ignored.sorted() + scriptWarnings(for: request)
     }
 
-    /// The status that an `http` function returns for a fixture, if it is 5xx.
-    func serverError(for request: [UInt8]) -> UInt16? {
-        guard version.spec.kind == .http, let reply = testReply(to: request) else { return nil }
-        return reply.response.status >= 500 ? reply.response.status : nil
+    /// The status that an `http` function returns for a fixture.
+    func status(for request: [UInt8]) -> UInt16? {
+        version.spec.kind == .http ? testReply(to: request)?.response.status : nil
     }
 
     /// Asks the JavaScript library for the arguments that it does not pass to the node.

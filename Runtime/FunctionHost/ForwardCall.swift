@@ -55,10 +55,7 @@ extension Guest {
             for field in theirs.fields where !mine.fields.contains(where: { $0 == field }) {
                 return "`\(lines[0])` lacks the header `\(field.name): \(field.value)`"
             }
-            // Editors end a file with a line feed.
-            if mine.body != theirs.body, mine.body + [0x0a] != theirs.body,
-                mine.body + [0x0d, 0x0a] != theirs.body
-            {
+            if !mine.body.isSameText(as: theirs.body) {
                 return "body \"\(text(mine.body))\", expected \"\(text(theirs.body))\""
             }
         }
@@ -73,7 +70,7 @@ extension OutboundRequest {
         "transfer-encoding", "upgrade",
     ]
 
-    fileprivate static func decoded(_ bytes: [UInt8]) throws(CallFailure) -> [OutboundRequest] {
+    static func decoded(_ bytes: [UInt8]) throws(CallFailure) -> [OutboundRequest] {
         do throws(AbiError) { return try Abi.decodeOutbound(bytes.span) } catch {
             throw .badResponse
         }

@@ -23,6 +23,8 @@ public enum Capability: String, CaseIterable, Sendable {
     case digest
     /// The HMAC of some bytes; a script with this capability has `crypto.subtle`.
     case hmac
+    /// Whether a public key has signed some bytes.
+    case verify
     /// What a failed delivery says about its recipient.
     case classifyBounce = "classify_bounce"
     /// A query of the version's lookup tables.

@@ -1,6 +1,7 @@
 // A version of a function: verified, compiled, tried once, ready to be instantiated by every loop.
 
 import FunctionKit
+import Synchronization
 
 /// Where a module's window is: constant for the module, asked once.
 struct Window: Sendable {
@@ -58,6 +59,13 @@ public final class FunctionVersion: Sendable {
     /// The loaded script; nil for a WebAssembly module.
     let script: Script?
     let tables: [LookupTable]
+    private let changed: Mutex<[String]> = Mutex([])
+
+    /// The fixtures of a deployed script that fail with this release's JavaScript engine.
+    package var changedFixtures: [String] {
+        get { changed.withLock { $0 } }
+        set { changed.withLock { $0 = newValue } }
+    }
 
     /// Whether only an operator may replace it with the previous version.
     ///

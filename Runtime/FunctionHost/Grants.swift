@@ -9,6 +9,8 @@
 //     forms: true                             a page has its own forms, and may attach feedback
 //     classes: marketing                      the one stream class that a check governs
 //     use_previous: true                      the previous version may replace one that suppresses
+//     required_variables: BRAND               every deploy must set these
+//     deployed_variables: BRAND=Shop          from `--var`; fixtures do not see them
 //     context, requires, reasons              of a check (RuleTerms.swift)
 //
 // These lines stand behind the sixteen that every manifest has, in this order, each only where it
@@ -38,6 +40,10 @@ public struct Grants: Equatable, Sendable {
     public var headers: [String] = []
     /// Values that it sees.
     public var variables: [Variable] = []
+    /// The variables that every deploy must set.
+    public var requiredVariables: [String] = []
+    /// The values from `--var`, which replace those of `variables` except in fixtures.
+    public var deployedVariables: [Variable] = []
     /// Secrets that it sees.
     public var secrets: [String] = []
     /// Paths beside /f/NAME/.
@@ -78,7 +84,8 @@ public struct Grants: Equatable, Sendable {
 
     /// The lines, each with its end.
     var lines: [String] {
-        let variables = variables.map { "\($0.name)=\(Grants.encoded($0.value))" }
+        func word(_ one: Variable) -> String { "\(one.name)=\(Grants.encoded(one.value))" }
+        let variables: [String] = variables.map(word)
         let sees: [String] = (seesAddress ? ["address"] : []) + (seesNames ? ["names"] : [])
         let forms: [String] = hasForms ? ["true"] : []
         let classes: [String] = onlyClass.map { [$0.name] } ?? []
@@ -87,6 +94,8 @@ public struct Grants: Equatable, Sendable {
             ("callers", callers.map(\.words)), ("headers", headers), ("variables", variables),
             ("secrets", secrets), ("routes", routes.map(\.pattern)), ("sees", sees),
             ("forms", forms), ("classes", classes), ("use_previous", previous),
+            ("required_variables", requiredVariables),
+            ("deployed_variables", deployedVariables.map(word)),
         ]
         return (all + terms.lines).compactMap { name, words in
             words.isEmpty ? nil : "\(name): \(words.joined(separator: ","))\n"
@@ -102,6 +111,8 @@ public struct Grants: Equatable, Sendable {
             case "callers": callers = words.compactMap(CallerProof.init(words:))
             case "headers": headers = words.map(String.init)
             case "variables": variables = words.compactMap(Grants.variable)
+            case "required_variables": requiredVariables = words.map(String.init)
+            case "deployed_variables": deployedVariables = words.compactMap(Grants.variable)
             case "secrets": secrets = words.map(String.init)
             case "routes": routes = words.compactMap { FunctionRoute(String($0)) }
             case "sees":
@@ -141,18 +152,25 @@ public struct Grants: Equatable, Sendable {
             if !headers.allSatisfy(CallerProof.isHeader) || Set(headers).count != headers.count {
                 return ("headers", "write names of headers, each once")
             }
-            let keys = ["authorization"] + callers.compactMap(\.keyHeader)
+            // With `proof: function`, the node withholds a header that holds one of its keys.
+            let keys: [String] =
+                callerTenant == nil ? ["authorization"] + callers.compactMap(\.keyHeader) : []
             if keys.contains(where: headers.contains) {
                 return ("headers", "a function cannot read the caller's key; leave it out")
             }
         }
         if !variables.isEmpty {
-            if kind == .check { return ("variables", "a check function cannot read them") }
             if !isWhole { return ("variables", rule) }
-            let bytes = variables.reduce(0) { $0 + $1.value.utf8.count }
+            let bytes: Int = [variables, servingVariables].reduce(0) { most, all in
+                max(most, all.reduce(0) { $0 + $1.value.utf8.count })
+            }
             if variables.count > most || bytes > Limits.variablesBytes {
                 return ("variables", "write \(most) at most, \(Limits.variablesBytes) bytes in all")
             }
+        }
+        let declared: [String] = variables.map(\.name)
+        if let name = requiredVariables.first(where: { !declared.contains($0) }) {
+            return ("required_variables", "give \(name) a value for fixtures under `variables`")
         }
         if !secrets.isEmpty {
             if kind != .http, kind != .forward {
@@ -194,6 +212,9 @@ public struct Grants: Equatable, Sendable {
         if seesAddress, spec.capabilities.contains(.log) {
             return "a function that sees addresses cannot log; remove `log` from `capabilities`"
         }
+        if spec.kind == .check, !variables.isEmpty, spec.requestBytes < Limits.variablesCheckBytes {
+            return "`variables` need `limits.request_bytes` of \(Limits.variablesCheckBytes)"
+        }
         let least: Int =
             terms.contextFlags == 0 ? Limits.detailedCheckBytes : Limits.contextCheckBytes
         guard seesFlags != 0, spec.requestBytes < least else { return nil }
@@ -214,9 +235,9 @@ public struct Grants: Equatable, Sendable {
         NamedValues(secrets.map { (name: Array($0.utf8), value: Array($0.utf8)) })
     }
 
-    /// The manifest's variables, and those of these secrets that it names.
+    /// The deployed variables, and those of these secrets that the manifest names.
     func variables(with secrets: NamedValues) -> NamedValues {
-        let own = variables.map { (name: Array($0.name.utf8), value: Array($0.value.utf8)) }
+        let own = servingVariables.map { (name: Array($0.name.utf8), value: Array($0.value.utf8)) }
         return NamedValues(own + secrets.only(self.secrets).pairs)
     }
 

@@ -32,6 +32,9 @@ import FunctionKit
     private let isScript: Bool
     /// Limits the instances of this guest and others together; nil if it has a slot of its own.
     public var budget: InstanceBudget?
+    /// What a rule gets with each batch; nil for other kinds, and for a rule without variables.
+    private var ruleVariables: NamedValues?
+    private var batch: [UInt8] = []
     /// False if its failures are no part of the version's record.
     var keepsFaults: Bool = true
     /// What a script threw in the latest call that failed; nil if that call ended otherwise.
@@ -54,6 +57,12 @@ import FunctionKit
         linkage.host.debugLog = version.debugLog
         unsafe values = .allocate(capacity: 2)
         unsafe values.initialize(repeating: wasmtime_val_raw_t(), count: 2)
+        useRuleVariables(of: version.grants)
+    }
+
+    func useRuleVariables(of grants: Grants) {
+        guard version.spec.kind == .check, !grants.variables.isEmpty else { return }
+        ruleVariables = grants.variables(with: NamedValues())
     }
 
     deinit {
@@ -132,7 +141,9 @@ import FunctionKit
     }
 
     /// Bytes of a request for which there is room.
-    var requestBytesMost: Int { min(limits.requestBytes, window.requestBytes) }
+    var requestBytesMost: Int {
+        min(limits.requestBytes, window.requestBytes) - (ruleVariables?.bytes.count ?? 0)
+    }
 
     /// After a bad response: whether the guest said that its answer has no room, as FunctionKit
     /// does (Door.swift).
@@ -156,7 +167,17 @@ import FunctionKit
     ) throws(CallFailure) {
         let limits = scaledLimits(for: request)
         do throws(CallFailure) {
-            unsafe try instance.call(kind, request, window, limits, values, into: &response)
+            // A fixture brings its own variables.
+            if let ruleVariables, request.count >= Abi.requestHeaderBytes,
+                request[Abi.flagsOffset] & Abi.variablesFlag == 0
+            {
+                batch.removeAll(keepingCapacity: true)
+                batch += request
+                batch.append(ruleVariables: ruleVariables)
+                unsafe try instance.call(kind, batch, window, limits, values, into: &response)
+            } else {
+                unsafe try instance.call(kind, request, window, limits, values, into: &response)
+            }
         } catch {
             let threw = unsafe error == .badResponse && values[0].i32 == Script.threw
             exception = threw ? version.script?.exception(in: instance) : nil

@@ -39,6 +39,8 @@ enum Limits {
     static let attributesBytes: Int = 1_024
     /// Bytes of a batch of one check with its context: 512, and 1,190 for that, rounded up.
     static let contextCheckBytes: Int = 2_048
+    /// The same for a rule with variables: 32 names and 4 KiB of values more, rounded up.
+    static let variablesCheckBytes: Int = 9_216
     /// Address space that a slot reserves where there is plenty: what 32-bit addresses reach, so
     /// that the code needs no bounds checks.
     static let wideReservationBytes: UInt64 = 4_294_967_296

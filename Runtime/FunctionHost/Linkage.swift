@@ -257,6 +257,8 @@ import Glibc
             return { env, caller, values, _ in unsafe compute(.digest, env, caller, values) }
         case .hmac:
             return { env, caller, values, _ in unsafe compute(.hmac, env, caller, values) }
+        case .verify:
+            return { env, caller, values, _ in unsafe compute(.verify, env, caller, values) }
         case .classifyBounce:
             return { env, caller, values, _ in
                 unsafe compute(.classifyBounce, env, caller, values)

@@ -69,13 +69,13 @@ public struct Manifest: Equatable, Sendable {
     /// What it is for.
     public let kind: FunctionKind
     /// What its author calls this version; only for people.
-    public let version: String
+    public internal(set) var version: String
     /// What happens when it fails.
     public let failure: FailurePolicy
     /// The methods that it takes; empty for anything but `http`.
     public let methods: [FunctionMethod]
     /// Who may ask and where, and what the handler is told.
-    public let grants: Grants
+    public internal(set) var grants: Grants
     /// What its deployer says of this version; only for people.
     public var message = ""
     /// The level of the JavaScript API that its bundle needs; 0 for a WebAssembly module.
@@ -84,7 +84,7 @@ public struct Manifest: Equatable, Sendable {
     public internal(set) var tables: [TableEntry] = []
 
     /// The level of the JavaScript API that this release provides.
-    public static let currentJavaScriptLevel = 1
+    public static let currentJavaScriptLevel = 2
 
     /// Puts rules together.
     public init(
@@ -104,11 +104,14 @@ public struct Manifest: Equatable, Sendable {
     }
 
     /// The same with the capabilities that its code uses, and that need no permission.
+    ///
+    /// A script gets the lowest JavaScript level that it needs.
     public func completed(for code: [UInt8]) -> Manifest {
         var manifest: Manifest = self
         manifest.spec.capabilities.formUnion(
             Capability.used(by: code, isScript: javaScriptLevel > 0)
         )
+        if javaScriptLevel > 0 { manifest.javaScriptLevel = ScriptLevel(code).number }
         return manifest
     }
 

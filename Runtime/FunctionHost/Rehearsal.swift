@@ -60,6 +60,7 @@ extension Guest {
     package static func rehearsing(_ version: FunctionVersion) -> Guest? {
         let guest: Guest? = try? Guest(version, deadlineMillis: Limits.rehearsalMillis)
         guest?.keepsFaults = false
+        guest?.useRuleVariables(of: version.grants.forFixtures)
         return guest
     }
 
@@ -88,7 +89,7 @@ extension Guest {
     private func response(to request: Request) throws(CallFailure) -> [UInt8]? {
         var request: Request = request
         request.variables = version.grants.fixtureSecrets
-        guard let encoded = try? Abi.encode(request.told(by: version.grants)),
+        guard let encoded = try? Abi.encode(request.told(by: version.grants.forFixtures)),
             encoded.count <= requestBytesMost
         else { return nil }
         var response: [UInt8] = []

@@ -4,6 +4,7 @@
 // the whole answer a bad one: a handler that meant to forbid a cache must not be half heard.
 
 package import FunctionKit
+import Suppression
 
 extension Response {
     private static let reserved: Set<String> = [
@@ -12,10 +13,14 @@ extension Response {
     ]
 
     /// Its headers without `X-Content-Type-Options: nosniff`, which the node always sends.
+    ///
+    /// `Location` is percent-encoded, so that a name in it cannot fail the call and its opt-out.
     package var addedHeaders: [(name: [UInt8], value: [UInt8])] {
         headers.pairs.filter { name, value in
             guard Response.lowered(name) == "x-content-type-options" else { return true }
             return Set(Response.lowered(value).split { $0 == "," || $0 == " " }) != ["nosniff"]
+        }.map { name, value in
+            (name, Response.lowered(name) == "location" ? Response.escaped(url: value) : value)
         }
     }
 
@@ -53,8 +58,13 @@ extension Response {
         guard leadsAway || status == 201 else {
             return "the header `location` needs a redirect or the status 201"
         }
-        let isValid: Bool = !place.isEmpty && !place.contains(0x20)
-        return isValid ? nil : "the header `location` is empty or contains a space"
+        return place.isEmpty ? "the header `location` is empty" : nil
+    }
+
+    private static func escaped(url: [UInt8]) -> [UInt8] {
+        url.flatMap { (byte: UInt8) -> [UInt8] in
+            (0x21...0x7e).contains(byte) ? [byte] : Array("%\(hexText(byte).uppercased())".utf8)
+        }
     }
 
     private static func lowered(_ bytes: [UInt8]) -> String {

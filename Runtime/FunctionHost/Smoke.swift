@@ -22,10 +22,16 @@ public struct SmokeOutcome: Sendable {
     public var places: [Int] = []
     /// The suppressions and arguments that a node would not store.
     package var warnings: [String] = []
+    /// The response, if it matches the expected text only apart from blank space.
+    package var exactResponse: [UInt8]?
     /// What the function logged for a fixture that failed.
     package var log: [String] = []
+    /// The status that an `http` function returned.
+    package var status: UInt16?
     /// The 5xx status that a fixture without an expected response got.
     package var serverError: UInt16?
+    /// A busy machine may explain the problem.
+    var isTransient: Bool = false
 }
 
 extension Guest {
@@ -33,7 +39,9 @@ extension Guest {
     ///
     /// - Parameter rounds: how often each is asked, for the time that it takes.
     public func smokeOutcomes(rounds: Int = 1) -> [SmokeOutcome] {
-        quietly { version.smoke.map { outcome($0, rounds) } }
+        let changed: [String] = version.changedFixtures
+        let asked: [SmokeRequest] = version.smoke.filter { !changed.contains($0.name) }
+        return quietly { asked.map { outcome($0, rounds) } }
     }
 
     /// The same, with the memory that each call takes.
@@ -45,15 +53,24 @@ extension Guest {
             if outcome.problem == nil { outcome.peakBytes = peak(of: asked($0)) }
             if outcome.problem != nil { outcome.log = logLines(for: asked($0)) }
             outcome.warnings = effectWarnings(for: asked($0))
-            if $0.expected.isEmpty { outcome.serverError = serverError(for: asked($0)) }
+            outcome.status = status(for: asked($0))
+            let isUnexpected: Bool = $0.expected.isEmpty && outcome.status ?? 0 >= 500
+            if isUnexpected { outcome.serverError = outcome.status }
             return outcome
         }
     }
 
     /// Throws for the first smoke request that is not answered as it should be.
-    public func provesItself() throws(LoadError) {
+    ///
+    /// A script that `isDeployed` has passed them with some release's engine, and a correction of
+    /// that engine must not take it out of service. Its failures go to `changedFixtures` instead.
+    public func provesItself(isDeployed: Bool = false) throws(LoadError) {
         for outcome in smokeOutcomes() {
-            if let problem = outcome.problem { throw .smoke("\(outcome.name): \(problem)") }
+            guard let problem = outcome.problem else { continue }
+            guard isDeployed, version.script != nil, !outcome.isTransient else {
+                throw .smoke("\(outcome.name): \(problem)")
+            }
+            version.changedFixtures.append(outcome.name)
         }
     }
 
@@ -77,7 +94,8 @@ extension Guest {
                 name: smoke.name,
                 problem: problem,
                 responseBytes: response.count,
-                nanoseconds: best
+                nanoseconds: best,
+                exactResponse: problem == nil ? respelled(smoke.expected, by: response) : nil
             )
         } catch {
             return SmokeOutcome(
@@ -85,7 +103,8 @@ extension Guest {
                 problem: problem(error),
                 responseBytes: 0,
                 nanoseconds: 0,
-                places: error == .badResponse ? [] : places
+                places: error == .badResponse ? [] : places,
+                isTransient: error == .deadline || error == .unavailable
             )
         }
     }
@@ -113,10 +132,16 @@ extension Guest {
 
     /// A smoke request with the manifest's variables; a secret's value is its own name there.
     private func asked(_ smoke: SmokeRequest) -> [UInt8] {
-        let grants = version.grants
+        let grants: Grants = version.grants.forFixtures
         guard !grants.variables.isEmpty || !grants.secrets.isEmpty else { return smoke.request }
         do throws(AbiError) {
             let secrets: NamedValues = grants.fixtureSecrets
+            if version.spec.kind == .check {
+                var batch: [UInt8] = smoke.request
+                _ = try Abi.decodeCheckCount(batch.span)
+                batch.append(ruleVariables: grants.variables(with: secrets))
+                return batch
+            }
             if version.spec.kind == .forward {
                 var change: ForwardedChange = try Abi.decodeChange(smoke.request.span)
                 change.variables = grants.variables(with: secrets)
@@ -242,7 +267,7 @@ extension Guest {
                 return "feedback \"\(text(answer.feedback))\", "
                     + "expected \"\(text(wanted.feedback))\""
             }
-            guard mine.body != theirs.body else { return nil }
+            guard !mine.body.isSameText(as: theirs.body) else { return nil }
             return "body \"\(text(mine.body))\", expected \"\(text(theirs.body))\""
         } catch { return "the expected response is malformed" }
     }

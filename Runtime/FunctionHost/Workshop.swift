@@ -51,9 +51,12 @@ public final class Workshop: Sendable {
     public var words: String { "wasmtime \(library.label), \(engine.profile.rawValue)" }
 
     /// Makes a version of an artifact that somebody has verified: scanned, compiled, smoke-tested.
-    public func version(of artifact: Artifact) throws(LoadError) -> FunctionVersion {
+    public func version(
+        of artifact: Artifact,
+        isDeployed: Bool = false
+    ) throws(LoadError) -> FunctionVersion {
         let version = try untried(artifact)
-        try Guest(version).provesItself()
+        try Guest(version).provesItself(isDeployed: isDeployed)
         return version
     }
 

@@ -37,7 +37,7 @@ extension FixtureText {
             }
         }
         var requests: [OutboundRequest] = []
-        if parts.count > 1 || split(parts[0]).head != ["skip"] {
+        if parts.count > 1 || split(expected: parts[0]).head != ["skip"] {
             for part in parts { requests.append(try outboundRequest(part)) }
         }
         guard let encoded = Abi.encode(outbound: requests) else {
@@ -47,7 +47,7 @@ extension FixtureText {
     }
 
     private static func outboundRequest(_ bytes: [UInt8]) throws(ConfigError) -> OutboundRequest {
-        let (head, body) = split(bytes)
+        let (head, body) = split(expected: bytes)
         let words: [Substring] = (head.first ?? "").split(separator: " ")
         guard (1...2).contains(words.count) else {
             throw ConfigError("an expected request must begin like `PUT /contacts/42`")

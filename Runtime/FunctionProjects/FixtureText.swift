@@ -3,7 +3,7 @@
 //     GET /f/greet/Ada?lang=en            200 text/plain; charset=utf-8
 //     Accept-Language: en
 //                                         Hello, Ada!
-//     (a blank line, then the body)       (a blank line, then the body, to the last byte)
+//     (a blank line, then the body)       (a blank line, then the body)
 //
 // A target without its first slash, `GET Ada?lang=en`, is one below /f/NAME/, whatever the function
 // is called: such a fixture can be copied with it. A path of `routes` leads there as on a node.
@@ -12,7 +12,7 @@
 // with `*` for all mail and `marketing` for a whole stream. `for TENANT` follows if the function
 // names the tenant. Other lines there are its headers.
 //
-// Line ends may be LF or CRLF in the head; the body is taken as it is. Time, request id and seed
+// Line ends may be LF or CRLF; a request's body is taken as it is. Time, request id and seed
 // are fixed, so an answer that needs none of chance is the same every time; a line `Date:` with an
 // RFC 3339 time sets another one. Links and checks have theirs in FixtureKinds.swift.
 
@@ -109,7 +109,7 @@ enum FixtureText {
 
     /// Reads an answer.
     static func answer(_ bytes: [UInt8], of kind: FunctionKind) throws(ConfigError) -> [UInt8] {
-        let (head, body) = split(unmarked(bytes))
+        let (head, body) = split(expected: unmarked(bytes))
         if kind == .check { return try permission(head.first ?? "") }
         if kind == .forward { return try outbound(bytes) }
         let words = (head.first ?? "").split(separator: " ", maxSplits: 1)
@@ -163,6 +163,11 @@ enum FixtureText {
             reason,
             tenant: namesTenant ? Array(words[5].utf8) : nil
         )
+    }
+
+    /// Splits an expected text, whose head may be followed by blank space.
+    static func split(expected bytes: [UInt8]) -> (head: [String], body: [UInt8]) {
+        (split(bytes.withoutTrailingSpace).head, split(bytes).body)
     }
 
     /// The lines before the first empty one, and the bytes after it.

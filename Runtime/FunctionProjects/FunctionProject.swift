@@ -11,6 +11,7 @@ import FunctionKit
 public import NodeConfig
 import Suppression
 import Token
+import Wire
 
 /// What came of one fixture.
 public struct FixtureReport: Sendable {
@@ -28,12 +29,15 @@ public struct FixtureReport: Sendable {
     /// Where in the module the call ended, the innermost function first; empty where it came to its
     /// end.
     public let places: [Int]
-    /// The suppressions and arguments that a node would not store.
+    /// The suppressions and arguments that a node would not store, and a status that it refuses.
     package var warnings: [String] = []
-    /// An unexpected 5xx status; unlike `warnings`, it does not fail `--strict`.
+    /// An unexpected 5xx status; unlike `warnings`, it fails no fixture.
     fileprivate var serverError: UInt16?
+    /// The response, if it matches the expected text only apart from blank space.
+    fileprivate var exactResponse: [UInt8]?
 
     fileprivate init(_ outcome: SmokeOutcome, prefix: String = "") {
+        exactResponse = outcome.exactResponse
         name = prefix + outcome.name
         problem = outcome.problem
         micros = Double(outcome.nanoseconds) / 1_000
@@ -42,6 +46,10 @@ public struct FixtureReport: Sendable {
         places = outcome.places
         warnings = outcome.warnings
         serverError = outcome.serverError
+        if let status = outcome.status, HTTPStatus(code: Int(status)) == nil {
+            let usual: String = status < 300 ? "200" : status < 400 ? "303" : "400 or 500"
+            warnings.append("nodes refuse the status \(status), so the call fails; use \(usual)")
+        }
     }
 
     /// For a file that cannot be run.
@@ -68,6 +76,8 @@ public struct PackedFunction: Sendable {
     package var name: String { artifact.manifest.spec.name }
     /// Whether it is of kind `check`.
     package var isRule: Bool { artifact.manifest.kind == .check }
+    /// Whether it is of kind `http`.
+    package var isHTTP: Bool { artifact.manifest.kind == .http }
     /// Whether it is of kind `forward`.
     package var isForwarder: Bool { artifact.manifest.kind == .forward }
     /// Its manifest as it is signed.
@@ -87,11 +97,13 @@ public struct PackedFunction: Sendable {
         } catch { throw .configuration("\(path): \(error.description)") }
     }
 
-    /// Warns if the check that was read from `path` cannot decide a full batch.
+    /// Runs the fixtures of a rule, or of a function that can suppress, that was read from `path`.
     ///
     /// A machine without the engine can still deploy the file, which the nodes verify.
-    package func tryFullBatch(path: String) {
-        guard artifact.manifest.kind == .check else { return }
+    ///
+    /// - Returns: the fixtures that pass with a warning, of which nodes take no notice.
+    package func tried(path: String) -> [FixtureReport] {
+        guard isRule || isHTTP && artifact.manifest.spec.stagedEffects > 0 else { return [] }
         let scratch: String = NSTemporaryDirectory() + "/quell-" + UUID().uuidString
         defer { try? FileManager.default.removeItem(atPath: scratch) }
         let isScript: Bool = artifact.manifest.javaScriptLevel > 0
@@ -100,10 +112,15 @@ public struct PackedFunction: Sendable {
                 program: try FunctionKitSources.program(),
                 cache: isScript ? Toolchain.cache(scratch) + "/code" : scratch
             )
-            if let warning = try workshop.untried(artifact).guest()?.fullBatchWarning() {
-                note("\(path): \(warning)")
-            }
-        } catch { note("\(path): was not tested with a full batch: \(error)") }
+            let guest: Guest? = try workshop.untried(artifact).guest()
+            if let warning = guest?.fullBatchWarning() { note("\(path): \(warning)") }
+            guard isHTTP, let guest else { return [] }
+            return guest.measuredOutcomes(rounds: 1).map { FixtureReport($0) }
+                .filter { $0.problem == nil && !$0.warnings.isEmpty }
+        } catch {
+            note("\(path): was not tested\(isRule ? " with a full batch" : ""): \(error)")
+            return []
+        }
     }
 
     /// Says something of this version to people; it has another digest from then on.
@@ -111,6 +128,25 @@ public struct PackedFunction: Sendable {
         do throws(LoadError) { try artifact.say(message) } catch {
             throw .configuration("the message is not valid: \(error.description)")
         }
+    }
+
+    /// Applies the `NAME=VALUE` of each `--var`; it has another digest from then on.
+    package mutating func set(variables: [String]) throws(NodeFailure) {
+        for text in variables {
+            let parts: [String] = text.unicodeScalars
+                .split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+                .map { String($0) }
+            guard parts.count == 2 else { throw .configuration("--var \(text): write NAME=VALUE") }
+            do { try artifact.set(Variable(name: parts[0], value: parts[1])) } catch {
+                let why: String = error.description.replacing("not an artifact: ", with: "")
+                throw .configuration("--var \(parts[0]): \(why)")
+            }
+        }
+    }
+
+    /// Marks it as a shipped function of this release; it has another digest from then on.
+    mutating func label(asShipped name: String) {
+        artifact.label(ShippedOrigin(name: name, release: Version.number).label)
     }
 
     /// Makes it a function of one tenant; it has another digest from then on.
@@ -198,7 +234,10 @@ public struct FunctionProject {
     }
 
     /// Puts module and fixtures together, unsigned.
-    private func artifact(_ wasm: [UInt8]) throws(NodeFailure) -> Artifact {
+    private func artifact(
+        _ wasm: [UInt8],
+        reports: [FixtureReport] = []
+    ) throws(NodeFailure) -> Artifact {
         if entry != nil, wasm.count > artifactBytes {
             let (source, lines) = SourceLines.split(wasm)
             let place: String = lines.position(after: source.prefix(artifactBytes))
@@ -218,7 +257,13 @@ public struct FunctionProject {
             )
         }
         var smoke: [SmokeRequest] = []
-        for proof in file.smoke { smoke.append(try request(proof)) }
+        for (index, proof) in file.smoke.enumerated() {
+            let made: SmokeRequest = try request(proof)
+            // Nodes of the previous release compare byte for byte.
+            let exact: [UInt8]? = reports.dropFirst(index).first?.exactResponse
+            let expected: [UInt8] = exact ?? made.expected
+            smoke.append(SmokeRequest(name: made.name, request: made.request, expected: expected))
+        }
         return Artifact(
             manifest: file.manifest.completed(for: wasm),
             wasm: wasm,
@@ -268,18 +313,22 @@ public struct FunctionProject {
     ///
     /// - Parameters:
     ///   - message: what is to be said of this version.
+    ///   - reports: the result of `tried`.
     ///   - deployerKey: the text of deployer.key; nil leaves it unsigned.
     public func packed(
         _ wasm: [UInt8],
         message: String? = nil,
         tenant: String? = nil,
         name: String? = nil,
+        variables: [String] = [],
+        reports: [FixtureReport] = [],
         deployerKey: [UInt8]?
     ) throws(NodeFailure) -> PackedFunction {
-        var packed = PackedFunction(try artifact(wasm))
+        var packed = PackedFunction(try artifact(wasm, reports: reports))
         if let name { try packed.rename(to: name) }
         if let tenant { try packed.assign(to: tenant) }
         if let message { try packed.say(message) }
+        try packed.set(variables: variables)
         if let deployerKey { try packed.sign(deployerKey) }
         return packed
     }

@@ -11,4 +11,9 @@ enum Limits {
     static let largestInputsCount: Int = 5
     /// The fewest pages in which the engine can load a small script.
     static let scriptLeastPagesCount = 12
+    /// Bytes of a webhook's request by default: a body of 1 MiB, and 32 KiB for the rest.
+    static let batchRequestBytes: Int = 1_081_344
+    /// The fewest pages for a webhook's default sizes: 25 for the request and the response, and a
+    /// script's usual 32, rounded up.
+    static let batchLeastPagesCount: Int = 64
 }

@@ -62,7 +62,7 @@ struct ManifestFile {
     private static let topKeys = [
         "name", "version", "abi", "kind", "isolation", "limits", "routes", "capabilities",
         "failure", "smoke", "build", "callers", "headers", "variables", "secrets", "state", "sees",
-        "classes", "tenant", "requires", "reasons", "tables",
+        "classes", "tenant", "requires", "reasons", "tables", "required_variables",
     ]
 
     private init(_ top: ManifestSection) throws(ConfigError) {
@@ -87,12 +87,16 @@ struct ManifestFile {
         entry = try build?.optionalText("entry")
         let section = try top.section("limits", allowed: ManifestLimits.keys)
         sizeLine = section?.line(of: "artifact_bytes") ?? top.line(of: "build")
-        let limits = try ManifestLimits(section, isScript: entry != nil)
+        var limits = try ManifestLimits(section, isScript: entry != nil)
+        let isWebhook: Bool = try ManifestFile.stages(top) && kind == .http
+        if isWebhook { limits.allowSuppressions() }
         let capabilities = try ManifestFile.capabilities(top, kind, limits, isScript: entry != nil)
         let failure = try ManifestFile.failure(top, kind)
         let routes = try ManifestRoutes(top, kind, name)
         let methods = routes.methods
         var grants = try ManifestGrants.read(top, kind, limits.stagedEffects, routes.own)
+        // With `proof: function`, a request reaches the handler before any authentication.
+        if isWebhook, grants.callerTenant == nil { limits.allowBatches() }
         try ManifestFile.checkStaging(top, kind, limits, methods, grants)
         // The JavaScript API has names in place of IDs.
         if entry != nil, kind == .check { grants.seesNames = true }
@@ -136,6 +140,11 @@ struct ManifestFile {
             && failure == .lastGood
     }
 
+    private static func stages(_ top: ManifestSection) throws(ConfigError) -> Bool {
+        try top.section("capabilities", allowed: ManifestGrants.capabilityKeys)?
+            .list("stage", among: ["suppress"]).isEmpty == false
+    }
+
     private static func capabilities(
         _ top: ManifestSection,
         _ kind: FunctionKind,
@@ -143,15 +152,15 @@ struct ManifestFile {
         isScript: Bool
     ) throws(ConfigError) -> Set<Capability> {
         let section = try top.section("capabilities", allowed: ManifestGrants.capabilityKeys)
-        let stages = try section?.list("stage", among: ["suppress"]) ?? []
-        if !stages.isEmpty, kind == .check || kind == .forward, let section {
+        let stages: Bool = try stages(top)
+        if stages, kind == .check || kind == .forward, let section {
             throw section.wrong(
                 "stage",
                 "is set",
                 "a \(kind.rawValue) function cannot stage suppressions; remove it"
             )
         }
-        if stages.isEmpty, limits.stagedEffects > 0 {
+        if !stages, limits.stagedEffects > 0 {
             throw top.wrong("limits", "allow effects", "add `capabilities: {stage: [suppress]}`")
         }
         let isUnset = try section?.optionalText("log") == nil
@@ -254,6 +263,8 @@ private struct ManifestLimits {
         "response_bytes", "host_calls", "staged_effects", "log_bytes",
     ]
     private var values: [String: Int] = [:]
+    /// The keys that the file sets.
+    private var written: Set<String> = []
 
     init(_ section: ManifestSection?, isScript: Bool) throws(ConfigError) {
         if isScript, let section, try section.optionalText("stack_bytes") != nil {
@@ -263,7 +274,25 @@ private struct ManifestLimits {
             let (least, most, usual) = ManifestLimits.bounds(key, isScript: isScript)
             values[key] =
                 try section?.number(key, least...most, otherwise: usual) ?? usual
+            if section?.has(key) == true { written.insert(key) }
         }
+    }
+
+    /// Gives an `http` function that can suppress the count and the time of a webhook.
+    mutating func allowSuppressions() {
+        for key in ["staged_effects", "deadline_ms"] { setDefault(key, FunctionSpec.most(key)) }
+    }
+
+    /// Gives it a webhook's sizes too, unless the file limits it to a memory that they would fill.
+    mutating func allowBatches() {
+        setDefault("memory_pages", FunctionSpec.most("memory_pages"))
+        guard values["memory_pages", default: 0] >= Limits.batchLeastPagesCount else { return }
+        setDefault("request_bytes", Limits.batchRequestBytes)
+        setDefault("response_bytes", FunctionSpec.most("response_bytes"))
+    }
+
+    private mutating func setDefault(_ key: String, _ value: Int) {
+        if !written.contains(key) { values[key] = value }
     }
 
     private static func bounds(

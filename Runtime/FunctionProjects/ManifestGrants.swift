@@ -24,6 +24,7 @@ enum ManifestGrants {
         grants.variables = try top.pairs("variables").map {
             Variable(name: $0.name, value: $0.value)
         }
+        grants.requiredVariables = try top.texts("required_variables")
         grants.secrets = try top.texts("secrets")
         grants.routes = routes
         let parts: [String] = ["address", "names"] + RuleTerms.contextWords.map(\.word)
@@ -50,16 +51,20 @@ enum ManifestGrants {
         _ top: ManifestSection,
         _ kind: FunctionKind
     ) throws(ConfigError) -> StreamClass? {
-        guard top.has("classes") else { return nil }
+        let choices: String =
+            "write `classes: [marketing]`, or `classes: [marketing, transactional]` if the rule "
+            + "may also stop password resets and receipts"
+        guard top.has("classes") else {
+            if kind == .check { throw top.wrong("classes", "is missing", choices) }
+            return nil
+        }
         let all: [StreamClass] = [.marketing, .transactional]
         let names: [String] = try top.list("classes", among: all.map(\.name))
         let named: [StreamClass] = all.filter { names.contains($0.name) }
         guard kind == .check else {
             throw top.wrong("classes", "is set", "only kind check can have it; remove it")
         }
-        guard !named.isEmpty else {
-            throw top.wrong("classes", "is empty", "write `classes: [marketing]`")
-        }
+        guard !named.isEmpty else { throw top.wrong("classes", "is empty", choices) }
         return named == all ? nil : named[0]
     }
 

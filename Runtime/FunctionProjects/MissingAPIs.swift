@@ -24,7 +24,7 @@ enum MissingAPIs {
                 "use an HMAC from `crypto.subtle`, or `Math.random` for what is not secret",
             "crypto.subtle.encrypt crypto.subtle.decrypt crypto.subtle.generateKey "
                 + "crypto.subtle.deriveKey crypto.subtle.deriveBits crypto.subtle.exportKey":
-                "`crypto.subtle` has only hashes and HMAC",
+                "`crypto.subtle` has only hashes, HMAC and the verification of signatures",
             "fetch XMLHttpRequest WebSocket": "send requests with `quell forward`",
             "process": "read variables and secrets from the handler's `env`",
             "performance": "use `ctx.now`",

@@ -16,8 +16,8 @@ package enum ScriptTemplates {
 
     /// The folders of Functions/examples.
     package static let examples = [
-        "block-list", "branded-preferences", "crm", "jwt-links", "old-links", "quiet-hours",
-        "role-accounts", "ses-events", "stripe", "survey",
+        "block-list", "branded-preferences", "crm", "jwt-links", "jwt-webhook", "old-links",
+        "quiet-hours", "role-accounts", "ses-events", "stripe", "survey",
     ]
 
     /// A new function; its name decides its kind.
@@ -177,7 +177,7 @@ package enum ScriptTemplates {
         )
     }
 
-    // Both have the buttons of the built-in page, with which `--compare` compares a first version.
+    // Both have the buttons of the built-in page.
     private static let unsubscribeForms: String = """
             const stopAll = html`<form method="post">
               <input type="hidden" name="confirm" value="1">
@@ -186,7 +186,6 @@ package enum ScriptTemplates {
             if (["confirmed", "confirmed-all", "chosen"].includes(link.outcome)) {
               return new Response(html`<!doctype html>
                 <title>Unsubscribed</title>
-                ${clickDelay}
                 <p>You are unsubscribed.</p>
                 ${link.outcome === "confirmed" && stopAll}
                 <form method="post">
@@ -196,7 +195,6 @@ package enum ScriptTemplates {
             const list = link.topicTitle ?? link.streamTitle ?? link.tenant;
             return new Response(html`<!doctype html>
               <title>Unsubscribe</title>
-              ${request.method === "POST" && clickDelay}
               ${link.outcome === "undone" && html`<p>Your unsubscribe was undone.</p>`}
               ${link.outcome === "undo-refused" && html`<p>It is too late to undo.</p>`}
               <form method="post">
@@ -208,7 +206,6 @@ package enum ScriptTemplates {
             if (["confirmed", "confirmed-all", "chosen"].includes(link.outcome)) {
               return new Response(html`<!doctype html>
                 <title>Preferences</title>
-                ${clickDelay}
                 <p>Your choice is saved.</p>
                 <form method="post">
                   <button name="undo" value="${link.undoToken}">Undo</button>
@@ -217,8 +214,6 @@ package enum ScriptTemplates {
             const { choices, canPause } = link.state;
             return new Response(html`<!doctype html>
               <title>Preferences</title>
-              <style></style><!--delay-after-link-->
-              ${request.method === "POST" && clickDelay}
               ${link.outcome === "undone" && html`<p>Your choice was undone.</p>`}
               ${link.outcome === "undo-refused" && html`<p>It is too late to undo.</p>`}
               <form method="post">
@@ -250,9 +245,6 @@ package enum ScriptTemplates {
                       return new Response(html`<p>This link is not valid.</p>`, { status: 404 });
                     }
                     if (link.outcome === "one-click") return new Response("You are unsubscribed.");
-                    // A result ignores the second click of a double click, which could press Undo.
-                    const clickDelay = html`<style>@keyframes wait{from,to{pointer-events:none}}
-                      body{animation:wait .7s}</style>`;
                 \(kind == "preferences" ? preferenceForms : unsubscribeForms)
                   },
                 """,

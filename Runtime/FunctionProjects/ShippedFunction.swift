@@ -36,14 +36,11 @@ extension PackedFunction {
         }
         let wasm: [UInt8] = try Files.read(path, limitBytes: Toolchain.moduleBytes)
         do throws(NodeFailure) {
-            return try FunctionProject(folder: folder)
-                .packed(
-                    wasm,
-                    message: message,
-                    tenant: tenant,
-                    name: newName,
-                    deployerKey: deployerKey
-                )
+            var packed: PackedFunction = try FunctionProject(folder: folder)
+                .packed(wasm, message: message, tenant: tenant, name: newName, deployerKey: nil)
+            packed.label(asShipped: name)
+            try packed.sign(deployerKey)
+            return packed
         } catch { throw Failure(.configuration, error.description) }
     }
 }

@@ -97,11 +97,10 @@ package struct FunctionKitSources {
                 let bytes = FileManager.default.contents(atPath: "\(folder)/\(path)")
             else { continue }
             var text = String(decoding: bytes, as: UTF8.self)
-            if model == "webhook" {
-                text = text.replacing("/f/webhook/", with: "/f/\(name)/")
-                if path == "function.yaml" {
-                    text = text.replacing("\nname: webhook\n", with: "\nname: \(name)\n")
-                }
+            // A page has the name of its kind.
+            if !["preferences", "unsubscribe"].contains(model) {
+                text = text.replacing("/f/\(model)/", with: "/f/\(name)/")
+                    .replacing("\nname: \(model)\n", with: "\nname: \(name)\n")
             }
             files.append((path, text))
         }

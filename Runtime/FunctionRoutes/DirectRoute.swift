@@ -271,6 +271,7 @@ package final class FunctionService {
             contentType: call.contentType,
             acceptLanguage: call.acceptLanguage,
             nowMillis: worker.now().wallMillis,
+            seed: worker.functions.nextSeed(),
             claims: nil,
             outcome: .direct
         )

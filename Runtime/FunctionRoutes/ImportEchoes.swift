@@ -16,7 +16,6 @@ extension WorkerContext {
         into answer: inout HTTPAnswer
     ) throws {
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: ["service", "addresses"])
         guard let service = ProviderForwarder.Service(rawValue: try body.required("service")) else {
             throw Refused(.badRequest, "`service` must be ses, sendgrid, mailgun or postmark.")
         }

@@ -14,6 +14,6 @@ enum Limits {
     static let mandrillPartsCount: Int = 4
     /// Seconds for which a signature over a time counts: Mailgun repeats a report for 8 hours.
     static let signatureSeconds: UInt64 = 86_400
-    /// Writes of one request to a function on their way at once: a tenth of a gate.
-    static let stagedWritesCount = 512
+    /// Bytes of memory of one staged write until its answer: its effect, drafts and queue entries.
+    static let stagedWriteBytes: Int = 2_048
 }

@@ -1,5 +1,5 @@
-// What a function at /f/NAME/ staged, on its way to the marks: one write a person, some hundreds at
-// once, and the answer when all of them are acknowledged.
+// What a function at /f/NAME/ staged, on its way to the marks: one write a person, and the answer
+// when all of them are acknowledged.
 //
 //     effects ─► who is meant ─► old news? ─► stamped drafts ─► writes ─► answer
 //
@@ -35,6 +35,8 @@ struct StagedWrites {
     let name: [UInt8]
     let batch: StagedBatch
     let rule: RetryRule
+    /// The caller's tenant, whose places the writes take.
+    fileprivate let payer: TenantID
     fileprivate let drafts:
         [(write: [Draft], stamp: RequestStamp?, domain: NamedDomain?, label: CountLabel)]
     fileprivate var next = 0
@@ -90,6 +92,13 @@ extension FunctionService {
         _ exchange: Exchange,
         into answer: inout HTTPAnswer
     ) -> Disposition {
+        let bytes: Int = replies.effects.count * Limits.stagedWriteBytes
+        guard worker.http?.reserve(bytes, for: exchange, of: tenant.id.raw) != false else {
+            let detail: String = "This node is near its memory limit. Send the events again."
+            noteRefusal(name, detail)
+            answer.fail(.unavailable, detail, rule)
+            return .answered
+        }
         let doubtful: [TenantEffect] = replies.effects.filter(\.effect.unlessKnown)
         let echoes: [TenantID: EchoFilter] =
             EchoFilter.byTenant(doubtful.map(\.tenant), call, worker)
@@ -106,14 +115,14 @@ extension FunctionService {
             wait.resume = { [self] (isCurrent: Bool) in
                 var batch: StagedBatch = replies
                 batch.isNodeCurrent = isCurrent
-                if beginWrites(&batch, of: name, echoes, rule, exchange) { return }
+                if beginWrites(&batch, of: name, tenant.id, echoes, rule, exchange) { return }
                 worker.completeHTTP(exchange) { batch.respond(nil, rule, into: &$0) }
             }
             jobs[exchange] = wait
             return .later
         }
         var batch: StagedBatch = replies
-        if beginWrites(&batch, of: name, echoes, rule, exchange) { return .later }
+        if beginWrites(&batch, of: name, tenant.id, echoes, rule, exchange) { return .later }
         batch.respond(nil, rule, into: &answer)
         return .answered
     }
@@ -122,6 +131,7 @@ extension FunctionService {
     private func beginWrites(
         _ batch: inout StagedBatch,
         of name: [UInt8],
+        _ payer: TenantID,
         _ echoes: [TenantID: EchoFilter],
         _ rule: RetryRule,
         _ exchange: Exchange
@@ -143,7 +153,8 @@ extension FunctionService {
         functions.count(name, drafts.count, as: .staged)
         functions.count(name, keys.count - drafts.count, as: .ignored)
         guard !drafts.isEmpty else { return false }
-        staged[exchange] = StagedWrites(name: name, batch: batch, rule: rule, drafts: drafts)
+        staged[exchange] =
+            StagedWrites(name: name, batch: batch, rule: rule, payer: payer, drafts: drafts)
         goOnStaging(exchange)
         return true
     }
@@ -162,10 +173,10 @@ extension FunctionService {
         return isFound ? worker.labelOfLastAddress(tag) : CountLabel(tag: tag)
     }
 
-    /// Sends as many writes as may be on their way.
+    /// Queues the writes, up to a soft bounce that must wait for an earlier one.
     private func goOnStaging(_ exchange: Exchange) {
         guard var writes = staged[exchange] else { return }
-        while writes.waiting < Limits.stagedWritesCount, writes.next < writes.drafts.count {
+        while writes.next < writes.drafts.count {
             let (write, stamp, domain, label) = writes.drafts[writes.next]
             if case .suppress(let key, _, _, _)? = write.last, key.reason == .softBounce {
                 // The tenant's rule counts only the days that are stored already.
@@ -179,6 +190,7 @@ extension FunctionService {
                 caller: Caller(door: .staged, exchange: exchange, part: UInt32(writes.next)),
                 about: domain,
                 label: label,
+                payer: writes.payer,
                 pending: .staged
             )
             writes.next += 1
@@ -198,6 +210,12 @@ extension FunctionService {
         case .refused(let refusal):
             staged[exchange] = nil
             noteRefusal(writes.name, refusal.detail)
+            // A caller that reads this refusal sends everything again. A cache node goes on, so
+            // that its outbox keeps the opt-outs.
+            let isRetried: Bool = [.busy, .notDurable, .full, .failed].contains(refusal)
+            if isRetried, worker.cache == nil, worker.http?.hasCaller(exchange) == true {
+                self.writes.cancelWaiting(of: caller, payer: writes.payer)
+            }
             worker.completeHTTP(exchange) {
                 if writes.rule == .anyFailure { return refusal.write(into: &$0) }
                 $0.fail(.unavailable, refusal.detail, writes.rule)

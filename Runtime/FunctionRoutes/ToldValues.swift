@@ -8,6 +8,7 @@ import FunctionHost
 import FunctionKit
 import NodeAPI
 import NodeCatalog
+import Token
 import Wire
 import WorkerCore
 
@@ -29,6 +30,10 @@ extension FunctionService {
             let found = head.values(of: name, in: bytes)
             // One header in several lines is one list (RFC 9110, 5.3).
             guard !found.isEmpty else { continue }
+            if name == "authorization", found.contains(where: KeyForms.occur(inAuthorization:)) {
+                functions.note(function, "withheld `Authorization`, which held a Quell key")
+                continue
+            }
             headers.append((Array(name.utf8), Array(found.joined(separator: [0x2c, 0x20]))))
         }
         let secrets = Set(grants.flatMap(\.secrets)).sorted().compactMap { name in

@@ -148,7 +148,8 @@ extension ImportSession {
     func respond(_ identity: ImportIdentity?, into answer: inout HTTPAnswer) {
         let report: ListReport = parser.report
         guard let doubt = report.doubt else {
-            return answer.json(status: lostCount > 0 && !plan.isPart ? .unprocessable : .ok) {
+            let isDone: Bool = lostCount == 0 && withoutReason.count == 0
+            return answer.json(status: isDone || plan.isPart ? .ok : .unprocessable) {
                 $0.beginObject()
                 write(report, identity, into: &$0)
             }
@@ -198,6 +199,7 @@ extension ImportSession {
         json.field("before_consent", beforeConsent)
         json.field("imported_after_consent", importedAfterConsent)
         json.field("unknown_scopes", unknownScopes)
+        json.field("without_reason", withoutReason)
         json.field("expiring", expiring)
         json.field("exceptions", restoredExceptions)
         json.field("stops_transactional", transactional)
@@ -217,7 +219,8 @@ extension ImportSession {
             for name in writtenStreams.values.sorted() { json.string(name) }
             json.endArray()
         }
-        if plan.undo == nil { json.fields(of: report, and: warnings) }
+        let advice: [String] = withoutReason.count > 0 ? [Refused.essentialStream.detail] : []
+        if plan.undo == nil { json.fields(of: report, and: warnings + advice) }
         if let origin = plan.origin { json.field("id", hexText(origin.id.raw)) }
         if let identity {
             json.field("cluster", hexText(identity.cluster))

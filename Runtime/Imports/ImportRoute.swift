@@ -293,6 +293,7 @@ package final class ImportService {
         }
         var scope = session.plan.scope
         var reason = row.reason ?? session.plan.reason
+        var lacksReason: Bool = false
         if let person = row.person {
             session.isExport = true
             guard person.isSuppressed || reason.isException else { return .skipped }
@@ -318,7 +319,9 @@ package final class ImportService {
                 if scope == nil { return .refused(.unknownScope) }
                 if own == nil, !row.isContinuation { session.unknownScopes.add(line: row.line) }
             }
-            if let record = scope.map({ session.resolve(reason, in: $0, tenant) }) {
+            if let named = scope {
+                lacksReason = session.lacksReason(reason, in: named, tenant)
+                let record: Resolved = session.resolve(reason, in: named, tenant)
                 (scope, reason) = (record.scope, record.reason)
             }
         }
@@ -380,6 +383,7 @@ package final class ImportService {
         session.name(key, ref)
         if row.scope != nil { session.noteWritten(key.scope.stream, of: tenant) }
         if !row.isAlternative {
+            if lacksReason { session.withoutReason.add(line: row.line) }
             if end > 0 { session.expiring.add(line: row.line) }
             if reason.blocks(.transactional) && tenant.hasTransactionalMail(in: key.scope)
                 || alsoStopsStream

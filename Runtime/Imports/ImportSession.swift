@@ -186,6 +186,8 @@ final class ImportSession {
     var importedAfterConsent: ListTally = ListTally()
     /// Rows that name an unknown stream or topic, and are stored for a whole stream instead.
     var unknownScopes: ListTally = ListTally()
+    /// Rows for an essential stream that give no reason, and are stored for marketing mail instead.
+    var withoutReason: ListTally = ListTally()
     /// The exceptions of an export that wait for the end (ImportedExceptions.swift).
     var exceptions: [(key: MarkKey, line: Int)] = []
     var restoredExceptions: ListTally = ListTally()

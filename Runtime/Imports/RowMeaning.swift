@@ -15,10 +15,20 @@ extension ImportSession {
         // An operator who imports a list into a transactional stream means to block that mail.
         let isBlock: Bool =
             reason == .imported && !plan.isInferred && !tenant.isStopped(by: .imported, in: scope)
-        let fact: ReportedFact = isBlock ? .staffBlock : ReportedFact(reason)
+        var fact: ReportedFact = isBlock ? .staffBlock : ReportedFact(reason)
+        // Only the reason `manual` makes a list block an essential stream.
+        if isBlock, plan.reason != .manual, tenant.isWholeEssential(scope) {
+            fact = plan.reason == .imported || plan.reason == .unsubscribe ? .left : .listEntry
+        }
         let record: Resolved = tenant.resolve(fact, in: scope, isInferred: plan.isInferred)
         lastResolved = (reason, scope, record)
         return record
+    }
+
+    /// Whether a row is for a whole essential stream, and neither it nor the request says why.
+    func lacksReason(_ reason: Reason, in scope: Scope, _ tenant: KnownTenant) -> Bool {
+        reason == .imported && plan.reason == .imported && !plan.isInferred
+            && tenant.isWholeEssential(scope)
     }
 
     /// A complaint stops no transactional mail, so its recipient also leaves such a stream.

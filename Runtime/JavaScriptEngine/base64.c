@@ -43,3 +43,21 @@ NATIVE(from_base64) {
     }
     return new_text(context, result, length);
 }
+
+/* Uint8Array.fromHex(text), as in ECMAScript 2026. Newer releases of QuickJS have their own. */
+NATIVE(from_hex) {
+    if (!JS_IsString(arguments[0])) return JS_ThrowTypeError(context, "expected a string");
+    TEXT text = text_of(context, arguments[0]);
+    uint8_t *bytes = text.bytes ? js_mallocz(context, text.length / 2 + 1) : NULL;
+    if (!bytes) return JS_EXCEPTION;
+    bool is_valid = text.length % 2 == 0;
+    for (size_t at = 0; at < text.length; at++) {
+        int c = text.bytes[at], value = is_digit(c) ? c - '0' : (c | 32) - 'a' + 10;
+        is_valid &= is_digit(c) || (is_letter(c) && value < 16);
+        bytes[at / 2] = bytes[at / 2] << 4 | value;
+    }
+    JSValue made = is_valid ? new_bytes(context, bytes, text.length / 2)
+                            : JS_ThrowSyntaxError(context, "expected pairs of hexadecimal digits");
+    js_free(context, bytes);
+    return made;
+}

@@ -6,12 +6,12 @@
 
 #include "engine.h"
 
-enum { ITEM_BYTES = 32, HAS_ADDRESSES = 1, HAS_NAMES = 2 };
-enum { HAS_TENANT = 4, HAS_TAG = 8, HAS_ATTRIBUTES = 16 };
+enum { HAS_ADDRESSES = 1, HAS_NAMES = 2 };
+enum { HAS_TENANT = 4, HAS_TAG = 8, HAS_ATTRIBUTES = 16, HAS_VARIABLES = 32 };
 enum { ALLOW = 1, DENY = 2, NOT_BEFORE = 3, LARGEST_CAP = 64, DENY_WITH_REASON = 68 };
 enum {
     STREAM, TOPIC, CLASS, RECIPIENT, ADDRESS, LOCAL, DOMAIN, NOW, LATER, CAP, REASON, TENANT, TAG,
-    ATTRIBUTES, KEY_COUNT
+    ATTRIBUTES, ENV, KEY_COUNT
 };
 
 static JSAtom keys[KEY_COUNT];
@@ -37,7 +37,7 @@ static JSValue object(JSContext *context, JSValue empty, int first, int count, J
 void prepare_checks(JSContext *context, JSValueConst exported, JSValueConst message_prototype) {
     static const char *const names[KEY_COUNT] = {
         "stream", "topic", "class", "recipient", "address", "local", "domain", "now", "notBefore",
-        "atMost", "deny", "tenant", "tag", "attributes"};
+        "atMost", "deny", "tenant", "tag", "attributes", "env"};
     for (int at = 0; at < KEY_COUNT; at++) keys[at] = JS_NewAtom(context, names[at]);
     handlers = exported;
     handler = JS_GetPropertyStr(context, exported, "check");
@@ -216,11 +216,19 @@ int answer_checks(JSContext *context, uint8_t *response, uint32_t capacity) {
     const uint8_t *offsets = call.request + HEADER_BYTES + count * ITEM_BYTES;
     JSValue now = JS_NewFloat64(context, call.now_millis);
     JSValue arguments[] = {JS_NULL, object(context, JS_NewObject(context), NOW, 1, &now)};
+    if (call.request[48] & HAS_VARIABLES) {
+        const uint8_t *place = call.request + 56;
+        JSValue env = environment_of(
+            context, call.request + little_endian(place, 2), little_endian(place + 2, 2));
+        arguments[1] = object(context, arguments[1], ENV, 1, &env);
+    }
     if (JS_IsException(arguments[1])) return THREW;
     Names names = {NULL, JS_NULL, JS_NULL};
     /* The host discards the instance after a failure, so the early returns free nothing. */
     for (uint32_t at = 0; at < count; at++) {
-        arguments[0] = message(context, call.request + HEADER_BYTES + at * ITEM_BYTES, &names);
+        call.item = call.request + HEADER_BYTES + at * ITEM_BYTES;
+        if (call.seed) call.random = 0;
+        arguments[0] = message(context, call.item, &names);
         if (has_context) arguments[0] = with_context(context, arguments[0], offsets + 2 * at);
         if (JS_IsException(arguments[0])) return THREW;
         JSValue verdict = settled(context, JS_Call(context, handler, handlers, 2, arguments));

@@ -19,12 +19,15 @@ enum { STACK_RESERVE_BYTES = 16384 };
 /* Writable: a source becomes part of the heap as soon as it is compiled or known to be unused.
  * `quell_load` relies on this order. */
 static struct {
-    char globals[GLOBALS_BYTES + 1], testing[TESTING_BYTES + 1], crypto[CRYPTO_BYTES + 1];
+    char globals[GLOBALS_BYTES + 1], testing[TESTING_BYTES + 1];
+    char public_keys[PUBLIC_KEYS_BYTES + 1], crypto[CRYPTO_BYTES + 1];
     char warm_up[WARM_UP_BYTES + 1], library[LIBRARY_BYTES + 1];
 } sources = {{
 #embed "globals.js"
 }, {
 #embed "testing.js"
+}, {
+#embed "public_keys.js"
 }, {
 #embed "crypto.js"
 }, {
@@ -175,15 +178,21 @@ static JSModuleDef *refuse_import(JSContext *context, const char *name, void *un
     return NULL;
 }
 
+static bool mentions(const char *name) { return memmem(source, source_bytes, name, strlen(name)); }
+
 /* Whether the script names a web class, the module "quell", or a way to look up a global. */
 static bool needs_library(void) {
     static const char *const names[] = {
         "atob", "btoa", "FormData", "Headers", "Request", "Response", "TextDecoder", "TextEncoder",
         "URL", "quell", "globalThis", "eval", "Function"};
     for (size_t at = 0; at < sizeof names / sizeof *names; at++) {
-        if (memmem(source, source_bytes, names[at], strlen(names[at]))) return true;
+        if (mentions(names[at])) return true;
     }
     return false;
+}
+
+static bool needs_public_keys(void) {
+    return mentions("Ed25519") || mentions("ECDSA") || mentions("RSASSA-PKCS1");
 }
 
 /* For `quell:test`: the flags of the requests that the function under test would get. */
@@ -205,9 +214,21 @@ static JSValue warm_up(void) {
     return settled(context, samples);
 }
 
+/* Only for a script that names it, so that no other pays for it in each `reset`. */
+static void add_from_hex(void) {
+    JSValue global = JS_GetGlobalObject(context);
+    JSValue holder = JS_GetPropertyStr(context, global, "Uint8Array");
+    JSValue method = JS_NewCFunction(context, from_hex, "fromHex", 1);
+    int flags = JS_PROP_WRITABLE | JS_PROP_CONFIGURABLE;
+    JS_DefinePropertyValueStr(context, holder, "fromHex", method, flags);
+    JS_FreeValue(context, holder);
+    JS_FreeValue(context, global);
+}
+
 /* Evaluates the library, and then lends the sources from `start` to `end`. */
 static JSValue load_library(int kind, bool has_library, bool has_crypto, char *start, char *end) {
     prepare_values(context);
+    if (mentions("fromHex")) add_from_hex();
     /* The library adds its entry points to this object. */
     JSValue natives = make_natives(context, has_library);
     static const char marker[] = "\n//# strictMessage";
@@ -217,6 +238,10 @@ static JSValue load_library(int kind, bool has_library, bool has_crypto, char *s
     /* Only on request: an older script may take any `crypto` for the complete standard. */
     if (has_crypto && !JS_IsException(done)) {
         done = load_part(sources.crypto, "quell:crypto", natives);
+    }
+    if (has_crypto && needs_public_keys() && !JS_IsException(done)) {
+        JS_SetPropertyStr(context, natives, "verify", JS_NewCFunction(context, verify, "", 4));
+        done = load_part(sources.public_keys, "quell:public_keys", natives);
     }
     if (kind == TEST && !JS_IsException(done)) {
         JS_SetPropertyStr(context, natives, "testFlags", JS_NewInt32(context, test_flags));
@@ -259,7 +284,8 @@ int EXPORT(quell_load)(int kind, int logs, size_t memory_bytes, int has_crypto) 
     bool has_library = kind != CHECK || needs_library();
     char *first = (char *)&sources, *last = first + sizeof sources, *start = first, *end = last;
     if (has_library) {
-        start = kind == TEST ? sources.testing : has_crypto ? sources.crypto : sources.warm_up;
+        start = kind == TEST ? sources.testing : !has_crypto ? sources.warm_up
+              : needs_public_keys() ? sources.public_keys : sources.crypto;
         lend_to_heap(first, start - first);
     } else {
         end = has_crypto ? sources.warm_up : sources.testing;
@@ -298,6 +324,17 @@ static void check_result(JSValueConst promise, JSValueConst check) {
     JS_Throw(context, error);
 }
 
+/* Replaces each UNDO_TOKEN of library/fetch.ts in the response with `Response.undoPlace`. */
+static void place_undo_tokens(void) {
+    static const char given[] = "quell0undo0token0placeholder";
+    static const char wanted[] = "<undo-token-of-this-answer/>";
+    static_assert(sizeof given == sizeof wanted);
+    uint8_t *at = call.response, *end = at + call.response_bytes;
+    while ((at = memmem(at, end - at, given, sizeof given - 1))) {
+        at = mempcpy(at, wanted, sizeof wanted - 1);
+    }
+}
+
 /* A failure frees nothing, because the host then discards the instance. */
 static int answer_request(void) {
     JSValue begun = JS_Call(context, dispatch, JS_UNDEFINED, 0, NULL);
@@ -334,12 +371,14 @@ static int answer_request(void) {
 int EXPORT(quell_handle)(int kind, uint32_t length) {
     if (length < HEADER_BYTES || length > buffers.request_capacity) return UNREADABLE;
     call = (Call){
-        buffers.request, length, little_endian(buffers.request + 8, 8), .may_log = may_log,
+        buffers.request, length, little_endian(buffers.request + 8, 8),
+        little_endian(buffers.request + 32, 8), .may_log = may_log,
         .response = buffers.response, .response_capacity = buffers.response_capacity};
     /* After a collection QuickJS raises the threshold, possibly beyond `memory_pages`. */
     JS_SetGCThreshold(runtime, collection_threshold);
     int result = kind == CHECK ? answer_checks(context, buffers.response, buffers.response_capacity)
                                : answer_request();
+    if (kind == LINK && result > 0) place_undo_tokens();
     /* A script can catch "out of memory", and would then report success for work that it lost. */
     return result == THREW || call.ran_out_of_memory ? threw() : result;
 }

@@ -12,15 +12,19 @@
 enum { UNREADABLE = -1, TOO_LARGE = -4, THREW = -5 };
 /* Kinds of request. TEST is the engine's own, for `quell fn test`. */
 enum { LINK = 1, CHECK = 2, HTTP = 3, FORWARD = 4, TEST = 255 };
-enum { HEADER_BYTES = 64, RESPONSE_HEADER_BYTES = 32 };
+enum { HEADER_BYTES = 64, RESPONSE_HEADER_BYTES = 32, ITEM_BYTES = 32 };
 
 /* The call that is running. */
 typedef struct {
     const uint8_t *request;
     uint32_t request_bytes;
     uint64_t now_millis;
-    /* State of `Math.random`; 0 until the call uses it. */
+    /* 0 for a fixture, a test and a forwarded change. */
+    uint64_t seed;
+    /* State of `Math.random`; 0 until the call, or with a seed the `item`, uses it. */
     uint64_t random;
+    /* The message that a rule is deciding. */
+    const uint8_t *item;
     bool may_log;
     bool ran_out_of_memory;
     uint8_t *response;
@@ -146,7 +150,7 @@ void begin_field(int tag, size_t length);
 uint8_t *put_bytes(const void *bytes, size_t length);
 
 /* base64.c, json.c, log.c, request.c, response.c, suppressions.c and url.c */
-JSCFunction to_base64, from_base64;
+JSCFunction to_base64, from_base64, from_hex;
 JSCFunction plain_json;
 JSCFunction write_log;
 JSCFunction new_request, new_environment, new_context, request_field, request_text, request_word;
@@ -154,12 +158,16 @@ JSCFunction plain_response, plain_header_name;
 JSCFunction new_suppression, status_number, add_suppressions, add_bounces;
 JSCFunction plain_url, plain_query;
 
+/* request.c: `env`, from encoded names and values. */
+JSValue environment_of(JSContext *context, const uint8_t *bytes, size_t length);
+
 /* warm_up.c */
 void keep_shapes(JSContext *context, JSValueConst sample);
 /* Makes the built-in methods that this source seems to call. */
 void make_methods(JSContext *context, const char *source, size_t length);
 
 /* natives.c */
+JSCFunction verify;
 JSValue make_natives(JSContext *context, bool has_library);
 
 /* tables.c */

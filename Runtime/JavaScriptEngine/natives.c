@@ -5,6 +5,7 @@
 
 IMPORT(digest)(int, const uint8_t *, int, uint8_t *);
 IMPORT(hmac)(int, const uint8_t *, int, const uint8_t *, int, uint8_t *);
+IMPORT(verify)(int, const uint8_t *, int, const uint8_t *, int, const uint8_t *, int);
 IMPORT(canonical_address)(const uint8_t *, int, uint8_t *, int);
 IMPORT(classify_bounce)(const uint8_t *, int, const uint8_t *, int, const uint8_t *, int);
 
@@ -78,15 +79,34 @@ static NATIVE(zone_rule) {
     return rule;
 }
 
-/* Math.random: SplitMix64, seeded with an FNV-1a hash of the request. A generator that was seeded
- * in the image would return the same numbers in every call. */
-static NATIVE(next_random) {
-    if (call.random == 0) {
-        call.random = 0xcbf29ce484222325;
-        for (uint32_t at = 0; at < call.request_bytes; at++) {
-            call.random = (call.random ^ call.request[at]) * 0x100000001b3;
+static uint64_t fnv_1a(uint64_t hash, const uint8_t *bytes, size_t length) {
+    for (size_t at = 0; at < length; at++) hash = (hash ^ bytes[at]) * 0x100000001b3;
+    return hash;
+}
+
+/* The state with which `Math.random` starts a call, or one message of a rule's call.
+ *
+ * A shadow gets only some recipients of a batch, so a message's position must not matter. Only the
+ * same message earlier in the batch does. */
+static uint64_t first_random(void) {
+    enum { SCOPE_AND_RECIPIENT_BYTES = 24 };
+    if (!call.seed) return fnv_1a(0xcbf29ce484222325, call.request, call.request_bytes);
+    if (!call.item) return call.seed;
+    uint64_t repeats = 0;
+    for (const uint8_t *item = call.request + HEADER_BYTES; item <= call.item; item += ITEM_BYTES) {
+        bool is_same = true;
+        for (int at = SCOPE_AND_RECIPIENT_BYTES - 8; is_same && at >= 0; at -= 8) {
+            is_same = little_endian(item + at, 8) == little_endian(call.item + at, 8);
         }
+        repeats += is_same;
     }
+    return fnv_1a(call.seed, call.item, SCOPE_AND_RECIPIENT_BYTES) + repeats;
+}
+
+/* Math.random: SplitMix64. A generator that was seeded in the image would return the same numbers
+ * in every call. */
+static NATIVE(next_random) {
+    if (call.random == 0) call.random = first_random();
     uint64_t bits = call.random += 0x9e3779b97f4a7c15;
     bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
     bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
@@ -106,6 +126,18 @@ static NATIVE(hash) {
                           : host_digest(algorithm, bytes, length, result);
     if (written < 0) return JS_ThrowTypeError(context, "unknown hash algorithm");
     return JS_NewArrayBufferCopy(context, result, written);
+}
+
+/* verify(algorithm, key, signature, message): whether a public key has signed the message. */
+NATIVE(verify) {
+    const uint8_t *parts[3];
+    size_t lengths[3];
+    for (int at = 0; at < 3; at++) {
+        parts[at] = required_bytes(context, arguments[at + 1], &lengths[at]);
+        if (!parts[at]) return JS_EXCEPTION;
+    }
+    return JS_NewBool(context, 1 == host_verify(JS_VALUE_GET_INT(arguments[0]),
+        parts[0], lengths[0], parts[1], lengths[1], parts[2], lengths[2]));
 }
 
 /* areEqual(bytes, bytes). No early exit: the time must not tell how many bytes match. */

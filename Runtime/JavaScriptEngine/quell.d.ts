@@ -38,6 +38,8 @@ declare module "quell" {
   export interface CheckContext {
     /** The time of the request in Unix milliseconds; `Date.now()` returns the same. */
     readonly now: number;
+    /** The `variables` of function.yaml; undefined in a rule that declares none. */
+    readonly env: Env;
   }
 
   export interface Suppression {
@@ -122,7 +124,7 @@ declare module "quell" {
     /** After an undo: another suppression may still stop the mail. */
     readonly stillStopped: boolean;
     /** The value for a form field named `undo`. */
-    readonly undoToken: Html;
+    readonly undoToken: string;
     /** Widens the opt-out that this request made. */
     suppress(scope: "all" | "stream" | { topic: string }, reason?: Reason): void;
     /** Needs `capabilities: {forms: true}`. False if the text is empty or over 1,024 bytes. */
@@ -355,13 +357,17 @@ declare class TextDecoder {
 type BufferSource = ArrayBuffer | ArrayBufferView;
 type HashName = "SHA-1" | "SHA-256" | "SHA-384" | "SHA-512";
 type HashAlgorithm = HashName | { name: HashName };
+type SignatureName = "HMAC" | "Ed25519" | "RSASSA-PKCS1-v1_5";
 type KeyUsage = "sign" | "verify";
 
 declare class CryptoKey {
   private constructor();
-  readonly type: "secret";
+  readonly type: "secret" | "public";
   readonly extractable: boolean;
-  readonly algorithm: { name: "HMAC"; hash: { name: HashName }; length: number };
+  readonly algorithm: {
+    name: string; hash?: { name: HashName }; length?: number; namedCurve?: string;
+    modulusLength?: number;
+  };
   readonly usages: readonly KeyUsage[];
 }
 
@@ -372,13 +378,24 @@ declare const crypto: {
       format: "raw" | "jwk", key: BufferSource | { kty: string; k?: string; alg?: string },
       algorithm: { name: "HMAC"; hash: HashAlgorithm }, extractable: boolean,
       usages: readonly KeyUsage[]): Promise<CryptoKey>;
+    importKey(
+      format: "raw" | "spki" | "jwk", key: BufferSource | object,
+      algorithm: "Ed25519" | { name: "Ed25519" } | { name: "ECDSA"; namedCurve: "P-256" }
+        | { name: "RSASSA-PKCS1-v1_5"; hash: "SHA-256" | { name: "SHA-256" } },
+      extractable: boolean, usages: readonly "verify"[]): Promise<CryptoKey>;
     sign(algorithm: "HMAC" | { name: "HMAC" }, key: CryptoKey, data: BufferSource):
       Promise<ArrayBuffer>;
     verify(
-      algorithm: "HMAC" | { name: "HMAC" }, key: CryptoKey, signature: BufferSource,
-      data: BufferSource): Promise<boolean>;
+      algorithm: SignatureName | { name: SignatureName }
+        | { name: "ECDSA"; hash: "SHA-256" | { name: "SHA-256" } },
+      key: CryptoKey, signature: BufferSource, data: BufferSource): Promise<boolean>;
   };
 };
+
+interface Uint8ArrayConstructor {
+  /** Throws a SyntaxError for anything but pairs of hexadecimal digits. */
+  fromHex(digits: string): Uint8Array;
+}
 
 declare function atob(base64: string): string;
 declare function btoa(latin1: string): string;

@@ -95,10 +95,9 @@ NATIVE(new_request) {
         {names.body, field_bytes(context, field(BODY))});
 }
 
-/* environment(): the variables and secrets. */
-NATIVE(new_environment) {
+JSValue environment_of(JSContext *context, const uint8_t *bytes, size_t length) {
     JSValue made = JS_NewObject(context);
-    for (Field list = field(VARIABLES), name, value; take_pair(&list, &name, &value);) {
+    for (Field list = {bytes, length}, name, value; take_pair(&list, &name, &value);) {
         JSValue text = field_text(context, name);
         JSAtom atom = JS_IsException(text) ? JS_ATOM_NULL : JS_ValueToAtom(context, text);
         made = with(context, made, atom, atom ? field_text(context, value) : JS_EXCEPTION);
@@ -106,6 +105,12 @@ NATIVE(new_environment) {
         JS_FreeValue(context, text);
     }
     return made;
+}
+
+/* environment(): the variables and secrets. */
+NATIVE(new_environment) {
+    Field list = field(VARIABLES);
+    return environment_of(context, list.bytes, list.length);
 }
 
 /* context(link): `ctx`. Each call has its own list of suppressions, since `warm` keeps globals. */

@@ -39,19 +39,22 @@ extension Config {
 }
 
 extension Node {
-    /// Checks the certificates, the cluster key and the access log; changes nothing.
+    /// Checks the certificates, the cluster key and the log files; changes nothing.
     ///
     /// - Returns: warnings about what does not prevent a start, or may be provided before it.
     public static func check(_ config: Config) throws(ConfigError) -> [String] {
         var warnings: [String] = try checkTLS(config, requiresValidDates: false)
-        if case .file(let path) = config.accessLog {
+        let logs: [(String, LogTarget)] = [
+            ("access log", config.accessLog), ("decision log", config.decisionLog),
+        ]
+        for case (let name, .file(let path)) in logs {
             let exists: Bool = unsafe access(path, F_OK) == 0
             let target: String = exists ? path : (path as NSString).deletingLastPathComponent + "/."
             if unsafe access(target, F_OK) != 0, errno == ENOENT {
-                throw ConfigError("\(path): the directory of the access log does not exist")
+                throw ConfigError("\(path): the directory of the \(name) does not exist")
             }
             guard unsafe access(target, W_OK) == 0, unsafe access(path + "/.", F_OK) != 0 else {
-                throw ConfigError("\(path): this user cannot write the access log there")
+                throw ConfigError("\(path): this user cannot write the \(name) there")
             }
         }
         let key: String = config.clusterKeyFile

@@ -29,7 +29,7 @@ package struct FoundingFiles {
         marker = FoundingFiles.markerPrefix + hexText(SipHash.checksum.hash(bytes.span))
         var all: [String] = [config.clusterKeyFile, config.adminKeyFile].map(FoundingFiles.parent)
         if let path = file ?? config.file {
-            all.insert(FoundingFiles.parent(of: path) + "/founding", at: 0)
+            all.insert(Config.foundingFolder(beside: path), at: 0)
         }
         folders = all
     }
@@ -59,17 +59,24 @@ package struct FoundingFiles {
         FileManager.default.fileExists(atPath: config.dataDirectory + "/state.mdb")
     }
 
-    /// Permits one founding, unless the data directory is already in use, as after a restore.
+    /// Creates the directory `founding`, which also holds the default witness file.
     ///
     /// `user` is the account that runs the node, if that is not the caller's.
-    package func authorize(for user: String?) throws(ConfigError) {
+    package func createFolder(for user: String?) throws(ConfigError) {
         let folder: String = folders[0]
-        if unsafe mkdir(folder, 0o755) == 0 {
-            _ = unsafe chmod(folder, 0o755)
-            if let user, let account = unsafe getpwnam(user) {
-                _ = unsafe chown(folder, account.pointee.pw_uid, account.pointee.pw_gid)
-            }
+        guard unsafe mkdir(folder, 0o755) == 0 else {
+            if errno == EEXIST { return }
+            throw ConfigError("\(folder): cannot be created; check the directory")
         }
+        _ = unsafe chmod(folder, 0o755)
+        if let user, let account = unsafe getpwnam(user) {
+            _ = unsafe chown(folder, account.pointee.pw_uid, account.pointee.pw_gid)
+        }
+    }
+
+    /// Permits one founding, unless the data directory is already in use, as after a restore.
+    package func authorize() throws(ConfigError) {
+        let folder: String = folders[0]
         if hasState { return }
         let hasUnusedKeys: Bool = evidence.hasUnusedKeys
         for each in folders {

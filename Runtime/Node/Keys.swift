@@ -81,7 +81,7 @@ enum Keys {
 
     private static func adminKey(_ config: Config) throws(NodeFailure) -> AdminKey {
         let path = config.adminKeyFile
-        guard let bytes = KeyFile.read(path), let admin = AdminKey(text: trimmed(bytes).span) else {
+        guard let bytes = KeyFile.read(path), let admin = AdminKey(text: bytes.span) else {
             throw .configuration(
                 "\(KeyFile.spoken(path)): no admin key; `quell init DIR` makes one beside "
                     + "cluster.key"
@@ -155,9 +155,5 @@ enum Keys {
             )
         }
         return []
-    }
-
-    private static func trimmed(_ bytes: [UInt8]) -> [UInt8] {
-        bytes.filter { $0 > 0x20 && $0 < 0x7f }
     }
 }

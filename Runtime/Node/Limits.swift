@@ -61,8 +61,8 @@ enum Limits {
     static let earlyConsentNanos: UInt64 = Cluster.Limits.acknowledgeDeadlineNanos * 3 / 4
     /// Failed dials that the log is not told of again: four causes for each of 1,024 members.
     static let dialFailuresCount: Int = 4_096
-    /// Consents that wait so: each is looked at in every turn.
-    static let earlyConsentsCount: Int = 256
+    /// Consents that wait so, half of them one tenant's: each is looked at in every turn.
+    static let earlyConsentsCount: Int = 512
     /// Own writes watched at a time on their way to every node: of 1,000 a second that take 5 ms
     /// each, more than all; at higher rates a sample of them.
     static let watchedWritesCount = 16

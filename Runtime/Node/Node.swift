@@ -91,7 +91,6 @@ struct NodeParts {
             nowMillis: Clock.wallMilliseconds(),
             kernelNanos: Clock.kernelNanoseconds(),
             holds: config.holdsAfterDark,
-            isAlone: voters.slots.count < 2,
             darkNanos: config.darkAfterNanos
         )
         var boot = Boot(
@@ -99,8 +98,8 @@ struct NodeParts {
             voters: voters,
             held: identity.heldSet,
             nextLocalSequence: identity.nextLocalSequence,
-            // A copy may be an old one. A lone voter has nobody to catch up with: whoever moves
-            // its directory answers for it.
+            // A copy may be an old one. A single voter has no peer to catch up with, and relies on
+            // its witness file.
             isRestored: identity.restored != nil || identity.isCopied && voters.slots.count > 1,
             isDamaged: identity.damage.isOfState,
             seed: UInt64.random(in: .min ... .max)
@@ -280,6 +279,7 @@ public enum Node {
                         + "a directory of its own"
                 )
             }
+            if !config.isCache { try OutboxDriver.requireEmpty(in: config.dataDirectory) }
             let keeper = MarkKeeper(filter: try opened.takeFilter())
             let threads = try (0..<config.loops).map {
                 try ServingThread(index: $0, config: config)
@@ -328,7 +328,8 @@ public enum Node {
             review: ReviewFolder(parts.config.mailReviewFolder)
         )
         let limit: Int = Int(parts.config.memoryLimitBytes)
-        let budget: MemoryBudget? = limit > 0 ? MemoryBudget(limitBytes: limit) : nil
+        let budget: MemoryBudget? =
+            limit > 0 ? MemoryBudget(limitBytes: limit, trim: trimFreedMemory) : nil
         for thread in threads {
             thread.begin(
                 ServingStart(

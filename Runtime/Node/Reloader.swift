@@ -80,7 +80,7 @@ struct Reloader: Sendable {
                 let files = try CertificateFiles(issued)
                 certificates = (files, try checked(files))
             }
-            live.adopt(config, accessLog: try LogOutput.open(config.accessLog))
+            try live.adopt(config)
             if let (files, context) = certificates, let tls = config.tls {
                 use(files, context, under: tls)
             }

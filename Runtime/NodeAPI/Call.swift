@@ -31,6 +31,10 @@ package struct Call {
     package var isAtPreferences = false
     /// Where an answer that comes later goes.
     package var door = Call.Door.http
+    /// For a route that stores opt-outs: the refusal of the first unknown name, and of the first
+    /// that contains `topic`.
+    package internal(set) var unknownName: Refused?
+    package internal(set) var unknownTopic: Refused?
     /// The body, once `parseJSON` has read it.
     private var parsedBody: JSONValue?
 

@@ -1,12 +1,23 @@
 // Compares a request's parameters with its route's description, before the route runs.
 //
 //     a true `dry_run` on a writing route that has no dry run    400, and the route does not run
-//     any other name that the description lacks                  `Quell-Unknown-Parameters`
+//     any other name that the description lacks                  the same
 //
-// Released programs may send unknown names, so the rule only reports them. Routes with a closed
-// body refuse them themselves. Checks, the pages under `/u/` and functions are exempt.
+// No refusal may lose an opt-out, so the routes that store one get the refusal, and decide. Checks,
+// the pages under `/u/` and functions are exempt.
 
 import Wire
+
+extension Route {
+    /// False for checks, opt-outs, and what browsers and probes request.
+    var refusesUnknownNames: Bool {
+        switch path.description {
+        case "/v1/check", "/v1/prepare", "/v1/observe": false
+        case "/v1/suppressions", "/v1/preferences": methods.contains(Methods.get)
+        default: path.description.starts(with: "/v1/")
+        }
+    }
+}
 
 /// The names that one route accepts, and whether it writes.
 package struct ParameterRule: Sendable {
@@ -15,6 +26,7 @@ package struct ParameterRule: Sendable {
     private let takesJSON: Bool
     private let takesNoBody: Bool
     private let writes: Bool
+    private let refusesUnknownNames: Bool
 
     /// The rule of each route in a table; keep the result, as descriptions are costly to build.
     package static func all<Table: DescribedRoutes & Hashable>(
@@ -22,15 +34,16 @@ package struct ParameterRule: Sendable {
     ) -> [Table: ParameterRule] {
         var rules: [Table: ParameterRule] = [:]
         for route in table.all {
-            let methods: Methods = route.row.methods
-            guard let method: HTTPMethod = methods.described.first?.method else { continue }
-            let onlyReads: Bool = methods.isSubset(of: [Methods.get, .head, .options])
-            rules[route] = ParameterRule(route.operation(method), onlyReads: onlyReads)
+            let row: Route = route.row
+            guard let method: HTTPMethod = row.methods.described.first?.method else { continue }
+            rules[route] = ParameterRule(route.operation(method), row)
         }
         return rules
     }
 
-    private init(_ operation: Operation, onlyReads: Bool) {
+    private init(_ operation: Operation, _ row: Route) {
+        let onlyReads: Bool = row.methods.isSubset(of: [Methods.get, .head, .options])
+        refusesUnknownNames = row.refusesUnknownNames
         queryNames = Set(operation.query.map(\.name))
         takesNoBody = operation.body.isEmpty
         takesJSON = operation.body.first?.type == "application/json"
@@ -38,7 +51,7 @@ package struct ParameterRule: Sendable {
         writes = !onlyReads && !operation.storesNothing
     }
 
-    /// Refuses a dry run that the route would carry out.
+    /// Refuses an unknown name, and a dry run that the route would carry out.
     ///
     /// - Returns: the value of the header that lists unknown names; nil if there are none.
     package func check(_ call: inout Call) throws(Refused) -> String? {
@@ -59,10 +72,25 @@ package struct ParameterRule: Sendable {
                 )
             }
         }
-        let unknown: [JSONMember] =
-            query.filter { !queryNames.contains($0.name) }
-            + body.filter { !bodyNames.contains($0.name) }
-        return ParameterRule.headerValue(unknown.map(\.name))
+        let inQuery: [String] = ParameterRule.names(of: query, notIn: queryNames)
+        let inBody: [String] = ParameterRule.names(of: body, notIn: bodyNames)
+        func refusal(where isRefused: (String) -> Bool) -> Refused? {
+            if let name = inQuery.first(where: isRefused) {
+                return Refused(unknown: "query parameter", name, valid: queryNames)
+            }
+            guard let name = inBody.first(where: isRefused) else { return nil }
+            return Refused(unknown: "field", name, valid: bodyNames)
+        }
+        guard let refused = refusal(where: { _ in true }) else { return nil }
+        if refusesUnknownNames { throw refused }
+        call.unknownName = refused
+        call.unknownTopic = refusal(where: { $0.lowercased().firstRange(of: "topic") != nil })
+        return ParameterRule.headerValue(inQuery + inBody)
+    }
+
+    /// A `dry_run` that gets this far is false, or asks a route that changes nothing.
+    private static func names(of members: [JSONMember], notIn known: Set<String>) -> [String] {
+        members.filter { !known.contains($0.name) && !$0.isNamedDryRun }.map(\.name)
     }
 
     private func members(ofBody call: inout Call) -> [JSONMember] {
@@ -91,7 +119,7 @@ package struct ParameterRule: Sendable {
     }
 
     /// The first few names, with `?` for each character that no parameter's name has.
-    private static func headerValue(_ names: [String]) -> String? {
+    fileprivate static func headerValue(_ names: [String]) -> String? {
         var shown: [String] = []
         for name in names where shown.count < Limits.unknownParametersCount {
             let characters: [Character] = name.prefix(Limits.unknownParameterBytes).map {
@@ -102,6 +130,15 @@ package struct ParameterRule: Sendable {
             if !shown.contains(text) { shown.append(text) }
         }
         return shown.isEmpty ? nil : shown.joined(separator: ", ")
+    }
+}
+
+extension Refused {
+    fileprivate init(unknown kind: String, _ name: String, valid: Set<String>) {
+        let shown: String = ParameterRule.headerValue([name]) ?? "?"
+        let list: String = valid.sorted().map { "`\($0)`" }.joined(separator: ", ")
+        let choice: String = valid.isEmpty ? "this route has none" : "valid ones are \(list)"
+        self.init(.badRequest, "`\(shown)` is an unknown \(kind); \(choice).")
     }
 }
 

@@ -22,6 +22,8 @@ package struct ClusterKeys: Sendable {
     /// Those that registers name.
     package let named: [UInt64]
     package let retired: Set<UInt64>
+    /// When each leaked key was retired; its final setting has that time in `usedMillis`.
+    package let leakedMillis: [UInt64: UInt64]
     /// One or two, the one that seals first.
     package let accepted: [ClusterKey]
     /// The registers have a secret.
@@ -33,11 +35,14 @@ package struct ClusterKeys: Sendable {
         let held = file.keys
         var later: [(id: UInt64, millis: UInt64, sealed: [UInt8])] = []
         var retired: Set<UInt64> = []
+        var leaked: [UInt64: UInt64] = [:]
         var first: [UInt8]?
         for register in believed where register.name.starts(with: "cluster".utf8) {
             switch register.setting {
             case .clusterSecret(let sealed, _)?: first = sealed
-            case .clusterKey(let id, _, _)? where register.final: retired.insert(id)
+            case .clusterKey(let id, let millis, _)? where register.final:
+                retired.insert(id)
+                if millis > 0 { leaked[id] = millis }
             case .clusterKey(let id, let millis, let sealed)?: later.append((id, millis, sealed))
             default: break
             }
@@ -58,6 +63,7 @@ package struct ClusterKeys: Sendable {
         self.held = held
         self.usedID = usedID
         self.retired = retired
+        leakedMillis = leaked
         usedMillis = later.last?.millis ?? 0
         named = later.map(\.id) + retired.sorted()
         isSealed = first != nil

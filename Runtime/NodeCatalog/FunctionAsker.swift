@@ -21,7 +21,7 @@ package struct FunctionAsker: Sendable {
     private let grant: [UInt8]
     /// What it may change; nil: every function.
     private let right: DeployRight?
-    /// An admin has asked to move the function's grant to the version that becomes active.
+    /// The function's grant moves to the version that becomes active.
     package var keepsGrant: Bool = false
 
     package init(_ admin: AdminKey) {

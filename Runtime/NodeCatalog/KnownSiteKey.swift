@@ -20,11 +20,16 @@ extension Catalog {
     /// The site of a cache node; nil for a node that has the cluster key.
     package func site(of node: NodeID) -> KnownSiteKey? { siteKeys[SiteKey.id(of: node)] }
 
+    /// Whether a node receives this version.
+    package func deploys(to node: NodeID, version: ArtifactDigest, in all: Rollout) -> Bool {
+        site(of: node).map { !$0.isRevoked && $0.rights.covers(version: version, in: all) } ?? true
+    }
+
     /// Whether a node receives this function.
     ///
     /// False for a node of a site that lacks the function's tenant, or whose key is revoked.
-    package func deploys(to node: NodeID, function name: String) -> Bool {
-        site(of: node).map { !$0.isRevoked && $0.rights.covers(function: name) } ?? true
+    package func deploys(to node: NodeID, function name: String, in all: Rollout) -> Bool {
+        site(of: node).map { !$0.isRevoked && $0.rights.covers(function: name, in: all) } ?? true
     }
 }
 

@@ -109,14 +109,16 @@ public struct Config: Sendable {
     public var backupUploadTimeoutNanos: UInt64
     /// Where the node notes what was durable; empty for nowhere.
     public var witnessFile: String
-    /// Whether a starting node waits for that file without a time limit.
+    /// Whether that is the file in the directory `founding`, because `witness` is not set.
+    public var isWitnessDefault: Bool = false
+    /// The file in which the data directory records that the node has written its witness file.
+    package var witnessRecord: String { dataDirectory + "/witness-path" }
+    /// Whether a starting node waits for its witness file without a time limit.
     public var isWitnessRequired: Bool
     /// People of one domain who bounce within ten minutes before it is on probation; 0 for never.
     public var massBouncesCount: Int
     /// How long a thread stays awake for the next step of a write; 0 for not at all.
     public var busyWaitMicros: Int
-    /// Whether somebody has said where links lead.
-    public var hasPublicURL: Bool
     /// Nanoseconds between background repairs; 0 for never.
     public var repairIntervalNanos: UInt64
     /// Records that are verified each second in the background; 0 for none.
@@ -166,7 +168,9 @@ public struct Config: Sendable {
     /// Whether log lines are JSON objects.
     public var logsJSON: Bool
     /// Where each HTTP request is logged.
-    public var accessLog: AccessLogTarget
+    public var accessLog: LogTarget
+    /// Where the decisions of rules and caps, and `unknown`, are logged.
+    public var decisionLog: LogTarget
     /// What is copied from the functions' logs.
     public var functionLog: FunctionLogScope
     /// What a reload reads again and compares with.
@@ -202,7 +206,9 @@ public struct Config: Sendable {
             }
             if let text = flags[key] { values[key] = ConfigValue(text: text, place: key.flag) }
         }
-        try self.init(ConfigReader(values: values), Release(environment: environment))
+        let reader: ConfigReader = ConfigReader(values: values)
+        try self.init(reader, Release(environment: environment))
+        try chooseDefaultWitness(reader, beside: file)
         source = ConfigSource(
             file: file,
             environment: environment,
@@ -324,12 +330,9 @@ public struct Config: Sendable {
             in: Limits.uploadTimeoutNanos
         )
         let witness = reader.text(.witness, default: "")
-        witnessFile = witness.isEmpty ? "" : absolute(witness)
-        isWitnessRequired = try reader.flag(.witnessRequired)
-        if isWitnessRequired, witness.isEmpty {
-            throw ConfigError("\(reader.place(.witnessRequired)): also set `witness` to a file")
-        }
-        hasPublicURL = reader.isSet(.publicURL)
+        witnessFile = witness.isEmpty || reader.isOff(.witness) ? "" : absolute(witness)
+        isWitnessRequired =
+            reader.isSet(.witnessRequired) ? try reader.flag(.witnessRequired) : true
         massBouncesCount = try reader.number(
             .massBounces,
             default: 1_000,
@@ -370,13 +373,7 @@ public struct Config: Sendable {
         milterPort = try reader.port(.milterPort, base, 8)
         sitePort = try reader.port(.sitePort, base, 9)
         acmePort = try reader.port(.acmePort, 80, 0)
-        var linkHost: String = advertiseHost
-        if let httpHost, !reader.isSet(.advertise), !isWildcard(httpHost) { linkHost = httpHost }
-        let scheme: String = tls?.listeners.contains(.http) == true ? "https" : "http"
-        listUnsubscribe = try reader.links(
-            .publicURL,
-            default: "\(scheme)://\(addressText(linkHost, httpPort))"
-        )
+        listUnsubscribe = try reader.links(.publicURL)
         runsWasm = try reader.choice(
             .functions,
             default: "built-in",
@@ -407,15 +404,46 @@ public struct Config: Sendable {
             default: "off",
             ["off": FunctionLogScope.off, "failures": .failures, "all": .all]
         )
-        switch reader.text(.accessLog, default: "") {
-        case let text where text.isEmpty || reader.isOff(.accessLog): accessLog = .off
-        case "stdout", "/dev/stdout": accessLog = .standardOutput
-        case "on", "true":
-            throw ConfigError("\(reader.place(.accessLog)): write off, stdout or a file's path")
-        case let path: accessLog = .file(absolute(path))
+        func logTarget(_ key: ConfigKey) throws(ConfigError) -> LogTarget {
+            switch reader.text(key, default: "") {
+            case let text where text.isEmpty || reader.isOff(key): .off
+            case "stdout", "/dev/stdout": .standardOutput
+            case "on", "true":
+                throw ConfigError("\(reader.place(key)): write off, stdout or a file's path")
+            case let path: .file(absolute(path))
+            }
         }
+        (accessLog, decisionLog) = (try logTarget(.accessLog), try logTarget(.decisionLog))
         try checkListeners(reader)
         try checkTogether(reader)
+    }
+
+    /// The directory for what a node stores beside the configuration file at `path`.
+    package static func foundingFolder(beside path: String) -> String {
+        URL(fileURLWithPath: path).deletingLastPathComponent().path + "/founding"
+    }
+
+    /// Puts the witness file into `founding`, unless the node has never had that directory.
+    ///
+    /// Only a directory from `quell init` or the package is known to outlast a restart.
+    private mutating func chooseDefaultWitness(
+        _ reader: ConfigReader,
+        beside file: String?
+    ) throws(ConfigError) {
+        let isDemanded: Bool = reader.isSet(.witnessRequired) && isWitnessRequired
+        if let file, !reader.isSet(.witness), !isCache {
+            let folder: String = Config.foundingFolder(beside: file)
+            isWitnessDefault = [folder, witnessRecord].contains {
+                FileManager.default.fileExists(atPath: $0)
+            }
+            // A second configuration in the directory, as for a drill, is another node's.
+            let name: String = URL(fileURLWithPath: file).lastPathComponent
+            let suffix: String = name == "quell.yaml" ? "" : "-" + name
+            if isWitnessDefault { witnessFile = folder + "/witness" + suffix }
+        }
+        if isDemanded, witnessFile.isEmpty {
+            throw ConfigError("\(reader.place(.witnessRequired)): also set `witness` to a file")
+        }
     }
 
     /// Bounds of cache nodes and of what holders do for them.

@@ -170,6 +170,8 @@ public enum ConfigKey: String, CaseIterable, Sendable {
     case logFormat = "log_format"
     /// Where each HTTP request is logged.
     case accessLog = "access_log"
+    /// Where the decisions of rules and caps, and `unknown`, are logged.
+    case decisionLog = "decision_log"
     /// What is copied from the functions' logs.
     case functionLog = "function_log"
 

@@ -18,6 +18,7 @@ extension Config {
             hasBackupsOnDataDisk: false
         )
         profile.hasKeylessMetrics = adminHost != nil && !adminMetricsNeedKey
+        profile.mayServeSites = address(of: .site) != nil
         if address(of: .resp) != nil { profile.limitations.insert(.resp) }
         if address(of: .policy) != nil { profile.limitations.insert(.postfix) }
         if isCache { profile.limitations.insert(.cacheNode) }

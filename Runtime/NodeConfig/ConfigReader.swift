@@ -172,12 +172,9 @@ struct ConfigReader {
         return networks
     }
 
-    /// The base of unsubscribe links.
-    func links(
-        _ key: ConfigKey,
-        default fallback: String
-    ) throws(ConfigError) -> ListUnsubscribe {
-        var text = text(key, default: fallback)
+    /// The base of unsubscribe links, which is empty unless the key is set.
+    func links(_ key: ConfigKey) throws(ConfigError) -> ListUnsubscribe {
+        var text = text(key, default: "https://unused")
         while text.hasSuffix("/") { text.removeLast() }
         let domain = self.text(.mailDomain, default: "")
         guard domain.isEmpty || ListUnsubscribe.isDomain(domain) else {
@@ -186,10 +183,11 @@ struct ConfigReader {
             )
         }
         do {
-            return try ListUnsubscribe(
+            let links: ListUnsubscribe = try ListUnsubscribe(
                 publicURL: text,
                 mailDomain: domain.isEmpty ? nil : domain
             )
+            return isSet(key) ? links : links.withoutBase
         } catch {
             throw ConfigError(
                 "\(place(key)): `\(text)` is not a valid base URL; write "

@@ -30,7 +30,7 @@ extension Config {
     /// `reread` copies the value of each.
     private static let reloadable: Set<ConfigKey> = [
         .logLevel, .logFormat, .accessLog, .idleTimeout, .trustedProxies, .proxyProtocol,
-        .massBounces, .repairInterval, .pullRate, .milterRules, .functionLog,
+        .massBounces, .repairInterval, .pullRate, .milterRules, .functionLog, .decisionLog,
     ]
 
     /// Reads the file again, under the same variables and flags, and validates all of it.
@@ -44,6 +44,7 @@ extension Config {
         next.logLevel = new.logLevel
         next.logsJSON = new.logsJSON
         next.accessLog = new.accessLog
+        next.decisionLog = new.decisionLog
         next.functionLog = new.functionLog
         next.idleMillis = new.idleMillis
         next.trustedProxies = new.trustedProxies

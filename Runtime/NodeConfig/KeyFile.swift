@@ -35,6 +35,6 @@ public enum KeyFile {
 
     /// The same, with the cause of a failure.
     package static func text(_ path: String) throws(TextFileError) -> [UInt8] {
-        Array(try TextFile.read(path, limitBytes: Limits.keyFileBytes).utf8)
+        Array(try TextFile.secret(path, limitBytes: Limits.keyFileBytes).utf8)
     }
 }

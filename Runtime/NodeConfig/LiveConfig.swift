@@ -11,6 +11,7 @@ import Synchronization
 package final class LiveConfig: Sendable {
     package let log: NodeLog
     package let requests: RequestLog
+    package let decisions: DecisionLog
     /// One for each listener that is on and speaks HTTP or RESP.
     package let listeners: [ListenerKind: ListenerState]
     private let current: Mutex<Config>
@@ -18,9 +19,11 @@ package final class LiveConfig: Sendable {
 
     /// Starts the threads of the logs and of TLS handshakes; opens no port.
     package init(_ config: Config) throws(ConfigError) {
-        let output: LogOutput? = try LogOutput.open(config.accessLog)
+        let access: LogOutput? = try LogOutput.open(config.accessLog)
+        let decided: LogOutput? = try LogOutput.open(config.decisionLog)
         log = NodeLog(name: config.name, level: config.logLevel, isJSON: config.logsJSON)
-        requests = RequestLog(log, to: output)
+        requests = RequestLog(log, to: access)
+        decisions = DecisionLog(log, to: decided)
         var states: [ListenerKind: ListenerState] = [:]
         for kind in ListenerKind.securable + [.acme] where config.address(of: kind) != nil {
             // Half as many as worker threads: a flood of handshakes leaves them most of the CPU.
@@ -37,17 +40,21 @@ package final class LiveConfig: Sendable {
     /// Increases with each reload.
     package var generation: Int { changes.load(ordering: .acquiring) }
 
-    /// Waits, for a limited time, until the buffered lines of both logs are written.
+    /// Waits, for a limited time, until the buffered lines of all logs are written.
     package func flushLogs() {
         let deadline: DispatchTime = .now() + Limits.logFlushSeconds
         log.queue.flush(until: deadline)
         requests.queue.flush(until: deadline)
+        decisions.reportOutage(atOnce: true)
+        decisions.queue.flush(until: deadline)
     }
 
-    /// Switches to a configuration whose files have been opened and checked.
-    package func adopt(_ config: Config, accessLog: LogOutput?) {
+    /// Switches to a checked configuration, unless one of its logs cannot be opened.
+    package func adopt(_ config: Config) throws(ConfigError) {
+        let access: LogOutput? = try LogOutput.open(config.accessLog)
+        decisions.queue.use(try LogOutput.open(config.decisionLog))
+        requests.queue.use(access)
         log.set(level: config.logLevel, isJSON: config.logsJSON)
-        requests.queue.use(accessLog)
         current.withLock { $0 = config }
         changes.add(1, ordering: .releasing)
     }

@@ -2,8 +2,8 @@
 
 import Glibc
 
-/// Where the access log goes.
-public enum AccessLogTarget: Equatable, Sendable {
+/// Where the access log or the decision log goes.
+public enum LogTarget: Equatable, Sendable {
     case off, standardOutput
     /// An absolute path.
     case file(String)
@@ -29,12 +29,12 @@ package final class LogOutput: Sendable {
     deinit { close(descriptor) }
 
     /// Opens a destination for appending, and creates its file if needed; nil for `off`.
-    package static func open(_ target: AccessLogTarget) throws(ConfigError) -> LogOutput? {
+    package static func open(_ target: LogTarget) throws(ConfigError) -> LogOutput? {
         guard case .file(let path) = target else { return target == .off ? nil : .standard }
         // O_NONBLOCK: opening a named pipe without a reader would wait.
         let flags: Int32 = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK
         let file: Int32 = unsafe Glibc.open(path, flags, 0o640)
-        guard file >= 0 else { throw SmallFile.failure(path, "the access log cannot be opened") }
+        guard file >= 0 else { throw SmallFile.failure(path, "the log cannot be opened") }
         _ = fcntl(file, F_SETFL, O_APPEND)  // cannot fail for an open descriptor
         return LogOutput(descriptor: file)
     }

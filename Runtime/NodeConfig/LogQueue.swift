@@ -49,14 +49,14 @@ package final class LogQueue: Sendable {
 
     func use(_ destination: LogOutput?) { output.withLock { $0 = destination } }
 
-    /// Takes one line with its line end, and never waits for the destination.
-    func append(_ line: [UInt8]) {
+    /// Takes whole lines, and never waits for the destination.
+    func append(_ lines: [UInt8]) {
         let isFirst: Bool = buffer.withLock { buffer in
             guard buffer.count < capacityBytes else {
-                dropped.add(1, ordering: .relaxed)
+                dropped.add(lines.count { $0 == 0x0A }, ordering: .relaxed)
                 return false
             }
-            defer { buffer += line }
+            defer { buffer += lines }
             if buffer.isEmpty { unwritten.enter() }
             return buffer.isEmpty
         }

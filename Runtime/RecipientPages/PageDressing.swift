@@ -4,12 +4,13 @@
 //     texts       translated              </main>    whom to ask
 //
 // So one setting holds for the built-in pages and for each deployed one that uses FunctionKit's
-// document, and no function has to know of it. What is no such page stays as it is.
+// document, and no function has to know of it. Any other HTML gets only the click guard.
 
 package import FunctionKit
 package import NodeAPI
 package import NodeCatalog
 import Suppression
+import Wire
 
 extension Response {
     /// The page in its reader's language, and in the look of its tenant.
@@ -28,16 +29,22 @@ extension Response {
         return Response(status: status, contentType: contentType, body: shown).delayed(after: call)
     }
 
-    /// Adds the click delay if the recipient came from another of Quell's pages.
-    ///
-    /// The node adds it, because a function cannot see where the recipient came from.
+    /// Outranks a page's own animations, and its rules for reduced motion.
+    private static let clickGuard: StaticString = """
+        <style>@keyframes quell-wait{from,to{pointer-events:none}}\
+        :root{animation:quell-wait .7s!important}</style>
+        """
+
+    /// Makes a page that follows a click on another of Quell's pages ignore a double click.
     private func delayed(after call: Call) -> Response {
-        guard call.followsOwnLink, body.offset(of: Document.delayAfterLink) != nil else {
-            return self
-        }
-        var rule: [UInt8] = []
-        rule.append(Document.clickDelay)
-        let page: [UInt8] = body.inserting(rule, before: "</style>")
+        guard call.method == .post || call.followsOwnLink,
+            contentType.holds(ignoringCase: "text/html", at: 0),
+            body.offset(of: Document.clickDelay) == nil
+        else { return self }
+        var style: [UInt8] = []
+        style.append(Response.clickGuard)
+        var page: [UInt8] = body
+        page.insert(contentsOf: style, at: body.offset(of: "</head>") ?? body.count)
         return Response(status: status, contentType: contentType, body: page, headers: headers)
     }
 }

@@ -62,6 +62,8 @@ package struct RecordRoutes {
                 json.key("domain_marks")
                 rules(&json)
             }
+            json.key("recipient")
+            json.hex(high: subject.person.recipient.high, low: subject.person.recipient.low)
             json.endObject()
         }
     }
@@ -75,7 +77,24 @@ package struct RecordRoutes {
         let tenant = asker.tenant
         let body = try call.json()
         try body.refuseOtherCase(of: ["address", "stream", "topic", "reason", "until", "ref"])
-        let (record, subject) = try self.record(body, tenant, otherwise: .stopWithoutReason)
+        let (asked, subject) = try self.record(body, tenant, otherwise: .stopWithoutReason)
+        var record: Resolved = asked
+        var failure: Refused? = body.hasTwoSubjects ? Refused.domainNotBlocked : nil
+        if let unknown = call.unknownTopic {
+            failure = Refused(.badRequest, "\(unknown.detail) The opt-out was stored without it.")
+        }
+        if tenant.isWholeEssential(try scope(of: body, tenant)) {
+            // In that stream itself, an unsubscribe would stop no mail at all.
+            if record.reason == .unsubscribe { record = tenant.resolve(.left, in: .tenant) }
+            let hasReason: Bool = try body.optional("reason") != nil
+            if !hasReason, subject.rule != nil {
+                throw Refused(
+                    .unprocessable,
+                    "A domain rule for an essential stream needs a `reason`. Nothing was stored."
+                )
+            }
+            if !hasReason, failure == nil { failure = Refused.essentialStream }
+        }
         let mark: MarkKey = record.key(of: subject.person)
         if subject.rule != nil, !DomainRules.reasons.contains(mark.reason) {
             throw Refused(.badRequest, "A domain rule's `reason` is manual, legal or unsubscribe.")
@@ -97,11 +116,11 @@ package struct RecordRoutes {
         let stored: [Draft] = worker.drafts(storing: [Array(address.utf8)], with: mark, tenant)
         let caller: Caller = writes.caller(of: call, exchange, about: about)
         var pending: PendingWrite.Answer = .suppression(tenant: tenant.id, mark, isWeak: isWeak)
-        if body.hasTwoSubjects {
+        if let failure {
             pending = .step(undoing: []) { [worker] outcome in
                 worker.respond(to: caller) { answer in
                     switch outcome {
-                    case .durable: answer.refuse(Refused.domainNotBlocked)
+                    case .durable: answer.refuse(failure)
                     case .refused(let refusal): refusal.write(into: &answer)
                     }
                 }

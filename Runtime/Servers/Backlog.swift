@@ -9,12 +9,14 @@
 // request waits for one piece of long work.
 
 /// The queue that a connection's next request belongs to.
-public struct Lane: Equatable, Sendable {
+public struct Lane: Hashable, Sendable {
     enum Work { case request, link, batch, call }
 
     fileprivate(set) var work: Work
     fileprivate let group: UInt64
     fileprivate let queue: UInt64
+    /// The tenant that an unproved call names, or 0.
+    fileprivate var claimed: UInt64 = 0
 
     /// A check or another API request; `tenant` is 0 if there is none, as for a health probe.
     public static func request(of tenant: UInt64) -> Lane {
@@ -35,10 +37,18 @@ public struct Lane: Equatable, Sendable {
     ///
     /// All such calls of a function form one group, so a false claim wins no more time.
     public static func call(of function: UInt64, claiming tenant: UInt64) -> Lane {
-        Lane(work: .call, group: function, queue: tenant)
+        Lane(work: .call, group: function, queue: tenant, claimed: tenant)
     }
 
     var isLong: Bool { work == .batch || work == .call }
+
+    /// Whose share of the connections the request takes; nil for links and health probes.
+    var owner: Lane? {
+        guard work != .link, work == .call || group != 0 else { return nil }
+        // A call with a false signature is refused at once, so it never counts as waiting.
+        let tenant: UInt64 = claimed != 0 ? claimed : group
+        return Lane(work: work == .call ? .call : .request, group: tenant, queue: 0)
+    }
 
     fileprivate static let longKey: UInt64 = 1
     fileprivate var topKey: UInt64 { isLong ? Lane.longKey : 0 }

@@ -36,6 +36,9 @@ class Connection: StreamOwner {
     /// The server's `nextActivity` when it accepted this connection or last wrote to it.
     private(set) final var lastActivity: UInt64
 
+    /// The server's `now` when it accepted this connection.
+    final let acceptedMillis: UInt64
+
     final let home: Server
     private var isListed = false
     private var isDirty = false
@@ -55,6 +58,8 @@ class Connection: StreamOwner {
     private var responseReservation: MemoryBudget.Reservation?
     /// The current request is a queued function call, which runs even if its caller resets.
     private(set) final var hasQueuedCall: Bool = false
+    /// Whose entry of `Server.waitingCounts` includes the current request.
+    private var waitingOwner: Lane?
     /// The stream has ended, but the connection has its seat until that call has run.
     private var hasStreamEnded: Bool = false
 
@@ -64,6 +69,7 @@ class Connection: StreamOwner {
         self.place = place
         self.stream = stream
         lastActivity = home.nextActivity()
+        acceptedMillis = home.now
         stream.writeCap = Limits.writeQueueBytes + answerBytes
     }
 
@@ -126,6 +132,9 @@ class Connection: StreamOwner {
             && unsentBytes == 0
     }
 
+    /// Whether its last response has left, and it only waits for the peer to close.
+    final var isLingering: Bool { hasShutDown && !stream.isClosing && unsentBytes == 0 }
+
     /// True if this request is the one that waits for its answer.
     final func awaits(_ exchange: Exchange) -> Bool {
         phase == .waiting && request == exchange.request
@@ -178,18 +187,35 @@ class Connection: StreamOwner {
     ///   - bytes: all that it keeps now.
     ///   - caller: who sends it, where the service knows that; else the peer's address counts, but
     ///     for loopback, where proxies speak for everybody.
+    ///   - copies: the bytes of the process's memory that each byte takes; a growing buffer has 2.
     /// - Returns: false if that is more than there is room for; then nothing is noted.
-    final func keeps(_ bytes: Int, of caller: UInt64?) -> Bool {
+    final func keeps(_ bytes: Int, of caller: UInt64?, copies: Int = 2) -> Bool {
         let more = max(0, bytes - Limits.unfinishedFreeBytes)
         if kept == 0, more > 0 {
             let peer = client.flatMap { $0.isLoopback ? nil : $0 }
             payer = caller.map(Payer.known) ?? peer.map(Payer.peer)
         }
+        if more > kept {
+            guard home.reserve(bytes * copies, in: &reservation, for: caller ?? 0) else {
+                return false
+            }
+        } else if more == 0, reservation != nil, phase != .waiting {
+            reservation = nil
+        }
         return home.keeps(more, insteadOf: &kept, of: payer)
+    }
+
+    /// Counts the current request as waiting, until it is answered.
+    final func wait(for owner: Lane) {
+        waitingOwner = owner
+        home.waitingCounts[owner, default: 0] += 1
     }
 
     /// The request is answered, or never will be.
     final func keepNothing() {
+        if let owner = waitingOwner.take(), let count = home.waitingCounts[owner] {
+            home.waitingCounts[owner] = count > 1 ? count - 1 : nil
+        }
         hasQueuedCall = false
         if reservation != nil { responseReservation = reservation.take() }
         if kept > 0 { _ = home.keeps(0, insteadOf: &kept, of: payer) }  // less is always possible
@@ -247,7 +273,7 @@ class Connection: StreamOwner {
 
     /// Closes a connection that owes no response.
     final func closeIdle() {
-        tls?.close(stream)
+        if !hasShutDown { tls?.close(stream) }
         stream.close()
     }
 
@@ -258,7 +284,9 @@ class Connection: StreamOwner {
 
     /// Ends at the next chance: now if nothing is in flight, else with the next answer.
     final func drain() {
-        if phase == .reading, isIdle, output.isEmpty, stream.queuedBytes == 0 { closeIdle() }
+        guard phase == .reading, isIdle, output.isEmpty, stream.queuedBytes == 0 else { return }
+        // A request in the kernel's buffer may be an opt-out whose caller has left.
+        if !stream.hasUnreadBytes { closeIdle() }
     }
 
     /// Ends what is over time.

@@ -92,6 +92,19 @@ enum Limits {
     /// Bytes of memory from which a batch is large: a body of 64 KiB, or 170 prepared messages.
     static let largeBatchBytes: Int = 256 << 10
 
+    /// Connections of a server up to which smaller batches need no reservation: 16 MiB in all.
+    static let fewConnectionsCount: Int = 64
+
+    /// Bytes of memory from which a batch is large on a server with more connections: above the
+    /// largest body of a recipient's link.
+    static let crowdedBatchBytes: Int = 65 << 10
+
+    /// Bytes of memory of one address of a RESP command that waits; 470 were measured.
+    static let waitingWordBytes: Int = 512
+
+    /// Bytes that the budget admits before it reads the process's memory again, which takes 10 us.
+    static let unmeasuredBytes: Int = 4 << 20
+
     /// Bytes of memory of a usual batch of 1,000 prepared messages.
     static let modestBatchBytes: Int = 2 << 20
 
@@ -176,6 +189,13 @@ enum Limits {
 
     /// Connections of one server; at about 2 KiB each when idle this is 20 MB.
     static let connections = 10_000
+
+    /// Milliseconds for which a full server leaves a new connection to send its first request.
+    static let firstRequestMilliseconds: UInt64 = 1_000
+
+    /// Milliseconds without room after which a full server closes new connections, so that a load
+    /// balancer tries another node; the first requests have arrived by then.
+    static let deferMilliseconds: UInt64 = 2_000
 
     /// Connections of one peer, an IPv4 address or an IPv6 /56: 40 such peers fill a server, and
     /// a worker's pool or a mailbox provider's egress address has been seen with tens.

@@ -53,5 +53,6 @@ final class RequestQueue<Item> {
         return connected.removeFirst().item
     }
 
-    func removeOldestDeparted() -> Item? { departed.popFirst() }
+    /// Removes the newest call, and one whose caller has left only if there is no other.
+    func removeNewest() -> Item? { connected.popLast()?.item ?? departed.popLast() }
 }

@@ -22,6 +22,8 @@ public struct ServerBounds: Sendable {
     public var connections = Limits.connections
     /// At the limit of the server or of a peer, its longest-idle connection makes room, if any.
     public var closesIdleWhenFull: Bool = false
+    /// The same at the limit of the server alone; a new connection also waits a moment for room.
+    public var closesIdleForOthers: Bool = false
     /// Connections at once of one IPv4 address or IPv6 /56; more are closed as they come.
     ///
     /// A server counts by itself, so K loops allow K times as many.
@@ -116,6 +118,10 @@ public class Server: ListenerOwner {
 
     private var bounds: ServerBounds
     private var activityCount: UInt64 = 0
+    /// Idle connections, the longest-idle last; one search serves many new connections.
+    private var idleOrder: [(exchange: Exchange, lastActivity: UInt64)] = []
+    /// Since when the server is full and can close no connection; nil while it has room.
+    private var fullSinceMillis: UInt64?
     private var timer: Timer?
     private var listeners: [Listener] = []
     private(set) var slots: [Connection?] = []
@@ -128,6 +134,8 @@ public class Server: ListenerOwner {
     final var mustReviewCalls: Bool = false
     /// The bodies of departed callers' calls have taken all the room that they may.
     private(set) final var hasManyDepartedBytes: Bool = false
+    /// The requests that wait for their response, by owner; see `countsWaiting`.
+    final var waitingCounts: [Lane: Int] = [:]
     private var dirtied: [Connection] = []
     private var spare: [[UInt8]] = []
     private var unfinishedBytes = 0
@@ -179,7 +187,9 @@ public class Server: ListenerOwner {
 
     /// Gives an accepted stream a seat and begins to read, or closes it.
     public final func listener(_ listener: Listener, accepted stream: Stream) {
-        guard !isDraining, traffic.open < bounds.connections || closeLongestIdle() else {
+        // A stop exceeds the limit for the kernel's queue, but leaves descriptors for the store.
+        let limit: Int = bounds.connections * (isDraining ? 2 : 1)
+        guard traffic.open < limit || makeRoom() else {
             traffic.turnedAway += 1
             return stream.close()
         }
@@ -213,16 +223,71 @@ public class Server: ListenerOwner {
         stream.startReading()
     }
 
-    /// Makes room for one connection, among those of `peer` if given; false if none may be closed.
-    private func closeLongestIdle(of peer: PeerKey? = nil) -> Bool {
-        guard bounds.closesIdleWhenFull else { return false }
-        let idle: [Connection] = slots.compactMap { $0 }
-            .filter { $0.isBetweenRequests && (peer == nil || $0.place.peer == peer) }
-            .sorted { $0.lastActivity < $1.lastActivity }
-        // The loop accepts a whole burst of connections before it reads any request.
-        guard let oldest = idle.first(where: { !$0.stream.hasUnreadBytes }) else { return false }
-        oldest.closeIdle()
+    /// A burst of new connections fills a server only until their requests are read and refused.
+    public final func defersConnections() -> Bool {
+        guard bounds.closesIdleForOthers, traffic.open >= bounds.connections, !hasManyHandshakes,
+            !isDraining, longestIdle() == nil
+        else {
+            fullSinceMillis = nil
+            return false
+        }
+        let since: UInt64 = fullSinceMillis ?? now
+        fullSinceMillis = since
+        return now < since + Limits.deferMilliseconds
+    }
+
+    private var hasManyHandshakes: Bool { handshakes?.count ?? 0 > bounds.connections / 4 }
+
+    /// Closes a connection of a full server for a new one; false if none may be closed.
+    private func makeRoom() -> Bool {
+        if hasManyHandshakes { return handshakes?.closeOldest(on: self) == true }
+        guard bounds.closesIdleWhenFull || bounds.closesIdleForOthers, let idle = longestIdle()
+        else { return false }
+        idle.closeIdle()
         return true
+    }
+
+    /// The same among the connections of a peer that has its share.
+    private func closeLongestIdle(of peer: PeerKey) -> Bool {
+        guard bounds.closesIdleWhenFull,
+            let idle = idleConnections().last(where: {
+                $0.place.peer == peer && !$0.stream.hasUnreadBytes
+            })
+        else { return false }
+        idle.closeIdle()
+        return true
+    }
+
+    private func longestIdle() -> Connection? {
+        func next() -> Connection? {
+            while let (exchange, lastActivity) = idleOrder.last {
+                // The loop accepts a whole burst of connections before it reads any request.
+                if let idle = connection(of: exchange), idle.lastActivity == lastActivity,
+                    mayClose(idle), !idle.stream.hasUnreadBytes
+                {
+                    return idle
+                }
+                idleOrder.removeLast()
+            }
+            return nil
+        }
+        if let idle = next() { return idle }
+        idleOrder = idleConnections().map { ($0.exchange, $0.lastActivity) }
+        return next()
+    }
+
+    /// The connections that may be closed for a new one, the first choice last.
+    private func idleConnections() -> [Connection] {
+        func rank(_ idle: Connection) -> UInt64 { idle.isLingering ? 0 : idle.lastActivity }
+        return slots.compactMap { $0 }.filter(mayClose).sorted { rank($0) > rank($1) }
+    }
+
+    private func mayClose(_ connection: Connection) -> Bool {
+        guard bounds.closesIdleForOthers else { return connection.isBetweenRequests }
+        let isNew: Bool =
+            connection.request == 0
+            && now < connection.acceptedMillis + Limits.firstRequestMilliseconds
+        return connection.isLingering || connection.isBetweenRequests && !isNew
     }
 
     /// A rising number that orders connections by their last use; `now` is too coarse for that.
@@ -270,6 +335,14 @@ public class Server: ListenerOwner {
     /// True once more than half of the seats are taken: nobody may then keep one for long.
     final var isFilling: Bool { traffic.open > bounds.connections / 2 }
 
+    /// Whether requests that begin to wait are counted; finding their owner takes time.
+    final var countsWaiting: Bool { traffic.open > bounds.connections / 4 }
+
+    /// Whether the server is filling, and this owner's counted requests take a quarter of it.
+    final func hasManyWaiting(_ owner: Lane) -> Bool {
+        isFilling && waitingCounts[owner, default: 0] > bounds.connections / 4
+    }
+
     /// The address nearest to us that is none of `proxies`: the client, as they have noted it.
     ///
     /// - Parameter field: X-Forwarded-For, to which each proxy adds whom it was asked by.
@@ -305,7 +378,7 @@ public class Server: ListenerOwner {
         handshakes?.deliver(on: self)
         if mustReviewCalls {
             mustReviewCalls = false
-            let bytes: Int = reviewCalls(keepingDeparted: bounds.connections / 2)
+            let bytes: Int = reviewCalls()
             hasManyDepartedBytes = bytes > bounds.unfinishedBytes / Limits.departedBytesDivisor
         }
         guard !ready.isEmpty else { return }
@@ -329,6 +402,7 @@ public class Server: ListenerOwner {
         }
         arrivals.removeAll(keepingCapacity: true)
         if ready.isEmpty { swap(&ready, &arrivals) }
+        if isFilling, hasBacklog, !isDraining { refuseCalls(beyond: bounds.connections / 2) }
     }
 
     /// Whether requests wait for `serveBacklog`.
@@ -357,6 +431,7 @@ public class Server: ListenerOwner {
             batch.removeAll(keepingCapacity: true)
             if dirtied.isEmpty { swap(&dirtied, &batch) }
         }
+        for listener in listeners { listener.resume() }
         if !ready.isEmpty || hasBacklog || !dirtied.isEmpty { loop.again() }
     }
 
@@ -385,6 +460,8 @@ public class Server: ListenerOwner {
     /// Stops accepting, ends idle connections, and lets each other one end with its next answer.
     public final func drain() {
         isDraining = true
+        // A connection in the kernel's queue may carry an opt-out whose caller has left.
+        for listener in listeners { listener.acceptWaiting() }
         closeListeners()
         for connection in slots { connection?.drain() }
     }
@@ -432,6 +509,7 @@ extension Server {
     /// Frees the seat of a connection that has ended.
     final func forget(_ place: Place) {
         traffic.open -= 1
+        fullSinceMillis = nil
         slots[Int(place.slot)] = nil
         freeSlots.append(place.slot)
         if place.countsForPeer { discount(place.peer) }
@@ -476,7 +554,10 @@ extension Server {
         in reservation: inout MemoryBudget.Reservation?,
         for tenant: UInt64
     ) -> Bool {
-        guard let budget = bounds.memory, bytes >= Limits.largeBatchBytes else { return true }
+        let least: Int =
+            traffic.open > Limits.fewConnectionsCount
+            ? Limits.crowdedBatchBytes : Limits.largeBatchBytes
+        guard bytes >= least, let budget = bounds.memory else { return true }
         if reservation == nil { reservation = MemoryBudget.Reservation(in: budget, for: tenant) }
         if reservation?.grow(to: bytes) == true { return true }
         reservation = nil  // at once, so that the next batch of this turn may fit

@@ -32,6 +32,17 @@ extension WorkerContext {
         if config.isSite { throw .atSite(action()) }
     }
 
+    /// Refuses a check with a key that this site does not know, even if another tenant may have it.
+    ///
+    /// A sender takes 503 for an outage, and may then send the mail unchecked.
+    package func refuseUnknownKeyAtSite(_ text: [UInt8]?) throws(Refused) {
+        guard isLimitedSite, let text, catalog.isUnknownKey(text.span) else { return }
+        throw Refused(
+            .unauthorized,
+            "This API key is unknown or revoked, or this node's site key does not cover its tenant."
+        )
+    }
+
     /// Whether this is a site that lacks the tenant or the key which a link names.
     ///
     /// Only a full node can derive a link key that a restore has lost.

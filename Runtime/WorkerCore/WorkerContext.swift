@@ -26,8 +26,10 @@ package protocol HTTPResponder: AnyObject {
     func abort(_ exchange: Exchange)
     func resume(_ exchange: Exchange)
     func spend(_ exchange: Exchange) -> Bool
+    func hasCaller(_ exchange: Exchange) -> Bool
     func reserve(_ bytes: Int, for exchange: Exchange, of tenant: UInt64) -> Bool
     func peer(of exchange: Exchange) -> PeerKey?
+    func requestID(of exchange: Exchange) -> String?
 }
 
 extension HTTPServer: HTTPResponder {}
@@ -67,6 +69,7 @@ package final class WorkerContext {
     private var nodeLoop: StallDetector = StallDetector(limitTicks: NodeShared.Limits.silentSweeps)
     package let functions: LoopFunctions
     let counts: CountInbox
+    let writePlaces: TakenPlaces
     /// Answers checks in place of the view on a cache node.
     package let cache: LoopCache?
     package var view: View
@@ -81,6 +84,8 @@ package final class WorkerContext {
     package var httpRecorder: RequestRecorder?
     package var mail: [MailSpeech: MailServer] = [:]
     package var lmtp: LMTPServer?
+    /// Nil while `decision_log` is off.
+    package var decisionLog: DecisionLog?
 
     package init(
         index: Int,
@@ -102,6 +107,7 @@ package final class WorkerContext {
         voting = nodeMetrics.voting
         writability = nodeMetrics.writability
         counts = nodeMetrics.counts
+        writePlaces = nodeMetrics.writePlaces
         self.functions = functions
         cache =
             config.isCache ? LoopCache(loop: index, node, metrics, config.cacheBounds, clock) : nil

@@ -93,6 +93,8 @@ public struct Suppressed: Sendable {
     public let receipt: String?
     /// The node's answer as one line of JSON.
     public let json: String
+    /// The record stops all marketing mail, whichever stream the request named.
+    package var stopsAllMarketing: Bool = false
 }
 
 /// What became of a consent.
@@ -109,6 +111,8 @@ public struct Listing<Row: Sendable>: Sendable {
     public let rows: [Row]
     /// The node's answer as one line of JSON.
     public let json: String
+    /// The recipient hash, if the rows are about one address.
+    package var recipient: String?
 
     package init(rows: [Row], json: String) {
         self.rows = rows

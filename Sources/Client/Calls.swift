@@ -120,7 +120,8 @@ extension QuellClient {
             until: json["until"]?.string,
             note: json["note"]?.string,
             receipt: json["receipt"]?.string,
-            json: json.text
+            json: json.text,
+            stopsAllMarketing: json["all_marketing"]?.bool == true
         )
     }
 
@@ -172,10 +173,13 @@ extension QuellClient {
     ) throws(ClientError) -> Listing<ShownMark> {
         let query: [(StaticString, String)] = [(isDomain ? "domain" : "address", address)]
         let json = try ask(Request(.get, "/v1/suppressions", query: query))
-        let own: [ShownMark] = try listing(json, "marks", ShownMark.init).rows
-        guard json["domain_marks"] != nil else { return Listing(rows: own, json: json.text) }
-        let rules: [ShownMark] = try listing(json, "domain_marks", ShownMark.init).rows
-        return Listing(rows: own + rules, json: json.text)
+        var rows: [ShownMark] = try listing(json, "marks", ShownMark.init).rows
+        if json["domain_marks"] != nil {
+            rows += try listing(json, "domain_marks", ShownMark.init).rows
+        }
+        var shown: Listing<ShownMark> = Listing(rows: rows, json: json.text)
+        shown.recipient = isDomain ? nil : json["recipient"]?.string
+        return shown
     }
 
     /// Unsubscribe links for messages of one scope, in the order of the addresses.

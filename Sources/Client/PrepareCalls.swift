@@ -8,17 +8,19 @@ public struct PrepareResult: Sendable {
     public let check: CheckResult
     /// The recipient hash, then that of the domain if the tenant has domain rules.
     public let hashes: [String]
-    /// The URL, the headers and the return path; present exactly if the decision is `allow`.
+    /// The URL, the headers and the return path of an `allow`.
+    ///
+    /// Transactional mail gets none from a node without `public_url`.
     public let link: (url: String, headers: [(name: String, value: String)], returnPath: String?)?
     /// Whether the stream is transactional.
     public let isTransactional: Bool
 
-    /// Nil for an allow that lacks its link.
+    /// Nil for an allow that lacks a link that it needs.
     fileprivate init?(_ json: JSONValue, isTransactional: Bool) {
         check = CheckResult(json)
         hashes = ([json["recipient"] ?? .null] + (json["also"]?.array ?? [])).compactMap(\.string)
         self.isTransactional = isTransactional
-        guard check.mayBeSent else {
+        guard check.mayBeSent, !isTransactional || json["url"] != nil else {
             link = nil
             return
         }

@@ -109,7 +109,7 @@ extension Core {
                 repeatedCount += 1
                 if relays != nil { repeated.append(change) }
                 if bugs.has(.receiptForPendingDuplicate) { known.append(joined: change.dot) }
-            } else if pending.count < bounds.pendingChangesCount, hasRoom(forPushed: change) {
+            } else if pending.count < pendingLimit(forPushed: change), hasRoom(forPushed: change) {
                 accept(change, now: now, into: &effects)
                 firstsCount += 1
                 if relays != nil { firsts.append(change) }

@@ -82,6 +82,7 @@ public enum Limits {
     /// Nanoseconds that an export waits for a newer lease: twelve rounds of confirmations.
     public static let leaseWaitNanos: UInt64 = 3_000_000_000
     /// Idempotency keys kept in memory until the checkpoint has them on disk; each costs 64 bytes.
+    /// Recipients' opt-outs may add as many again.
     public static let rememberedRequestsCount = 65_536
     /// Keys of own writes that the log refused, remembered for a life: 4 MB. At 1,000 writes a
     /// second that is a minute of a full disk, and the node loop's callers leave sooner.

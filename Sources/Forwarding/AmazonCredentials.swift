@@ -61,8 +61,7 @@ final class AmazonCredentials {
     }
 
     private static func read(_ path: String) throws(TextFileError) -> String {
-        try TextFile.read(path, limitBytes: fileBytes)
-            .trimmingCharacters(in: .whitespacesAndNewlines)
+        try TextFile.secret(path, limitBytes: fileBytes)
     }
 
     private static func parse(_ text: String, region: String) -> AmazonSignature? {

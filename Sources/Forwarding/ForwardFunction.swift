@@ -81,7 +81,7 @@ package final class ForwardFunction {
         let given: NamedValues = try readSecrets(artifact.manifest.grants.secrets)
         let version: FunctionVersion
         do throws(LoadError) {
-            version = try workshop.version(of: artifact)
+            version = try workshop.version(of: artifact, isDeployed: true)
         } catch { throw Failure(.configuration, "\(name): \(error.description)") }
         guard version.spec.kind == .forward else {
             throw Failure(.configuration, "\(name): --function needs a function of kind forward")

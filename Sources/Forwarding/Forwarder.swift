@@ -93,6 +93,7 @@ package final class Forwarder {
     private func goOn(at place: String) {
         let parts = place.split(separator: "/", maxSplits: 1).map(String.init)
         if parts.count == 2, parts[1] != stream {
+            cursor = ""
             return note(
                 "quell: only `\(parts[1])` was forwarded so far; restarting from the beginning"
             )

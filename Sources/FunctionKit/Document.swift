@@ -13,7 +13,7 @@ public enum Document {
         "@keyframes wait{from,to{pointer-events:none}}body{animation:wait .7s}"
     }
 
-    /// HTML that makes the node add `clickDelay` to a preference page that another page has opened.
+    /// An HTML comment without effect: the node delays clicks on every recipient page itself.
     public static var delayAfterLink: StaticString { "<!--delay-after-link-->" }
 
     /// Builds an answer.
@@ -25,7 +25,7 @@ public enum Document {
     ///   - title: also the page's one h1; HTML.
     ///   - style: CSS of your own, which counts above that of the frame.
     ///   - banner: what stands above the title, such as a logo as inline SVG; HTML.
-    ///   - delaysClicks: adds `clickDelay`; set it for every response to a `POST`.
+    ///   - delaysClicks: adds `clickDelay`, for an `http` function's response to a `POST`.
     ///   - content: what follows the title; HTML.
     public static func answer(
         _ status: UInt16,

@@ -119,7 +119,9 @@
             var out = unsafe MutableSpan(_unsafeStart: windowOut(), count: Int(windowOutBytes()))
             do {
                 let (count, now) = try Abi.decodeCheckCount(bytes)
-                guard bytes[Abi.flagsOffset] & ~Abi.contextFlags != 0 else { return -1 }
+                guard bytes[Abi.flagsOffset] & (Abi.addressesFlag | Abi.namesFlag) != 0 else {
+                    return -1
+                }
                 var writer: PermissionWriter = PermissionWriter(items: count)
                 var details: CheckDetails = CheckDetails()
                 for i in 0..<count {
@@ -159,6 +161,29 @@
             } catch {
                 return -1
             }
+        }
+
+        /// Whether a rule has a variable, whose value then replaces the content of `value`.
+        ///
+        /// A rule reuses one array, because a guest frees no memory during a batch.
+        public static func variable(_ name: StaticString, into value: inout [UInt8]) -> Bool {
+            func bytes(_ at: Int, _ count: Int) -> UnsafeBufferPointer<UInt8> {
+                unsafe UnsafeBufferPointer(start: window() + at, count: count)
+            }
+            func number(_ at: Int) -> Int { unsafe Int(window()[at]) | Int(window()[at + 1]) << 8 }
+            var at: Int = number(Abi.variablesPlaceOffset)
+            let end: Int = at + number(Abi.variablesPlaceOffset + 2)
+            value.removeAll(keepingCapacity: true)
+            while at < end {
+                let (start, count): (Int, Int) = (at + 3, unsafe Int(window()[at]))
+                let length: Int = number(at + 1)
+                if name.withUTF8Buffer({ unsafe $0.elementsEqual(bytes(start, count)) }) {
+                    unsafe value.append(contentsOf: bytes(start + count, length))
+                    return true
+                }
+                at = start + count + length
+            }
+            return false
         }
 
         /// Turns the change of `length` bytes in the window into HTTP requests.

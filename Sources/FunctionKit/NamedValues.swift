@@ -7,7 +7,7 @@
 /// Some names with their values; few, so a look-up walks over all.
 public struct NamedValues: Equatable, Sendable {
     /// As they travel.
-    let bytes: [UInt8]
+    public let bytes: [UInt8]
 
     /// None.
     public init() { bytes = [] }
@@ -75,4 +75,11 @@ public struct NamedValues: Equatable, Sendable {
     private static func lower(_ byte: UInt8) -> UInt8 {
         byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte
     }
+}
+
+extension Abi {
+    /// The flag of a batch of checks that ends with the rule's variables.
+    public static var variablesFlag: UInt8 { 32 }
+    /// Where the header of such a batch has their offset and their length, each a u16.
+    public static var variablesPlaceOffset: Int { 56 }
 }

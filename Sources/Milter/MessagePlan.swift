@@ -29,12 +29,13 @@ package struct MilterCheck: Equatable, Sendable {
 
 /// What an allowed message gets.
 package struct MilterLink: Sendable {
-    let url: String
+    /// Nil for transactional mail on a node without a public URL.
+    let url: String?
     let headers: [(name: String, value: String)]
     let returnPath: String?
 
     /// Without `headers`, the message keeps the unsubscribe headers that it has.
-    package init(url: String, headers: [(name: String, value: String)], returnPath: String?) {
+    package init(url: String?, headers: [(name: String, value: String)], returnPath: String?) {
         self.url = url
         self.headers = headers
         self.returnPath = returnPath
@@ -132,7 +133,11 @@ package struct MessagePlan {
             let sender: [UInt8] = edits.sender.map { Array($0.utf8) } ?? message.sender
             edits.sender = queue.applied(to: sender) ?? edits.sender
         }
-        placeholder?.replace(with: link.url, in: message, &edits)
+        if let url: String = link.url {
+            placeholder?.replace(with: url, in: message, &edits)
+        } else if placeholder?.parts.isEmpty == false {
+            throw Placeholder.cannotReplace("on a node without `public_url`")
+        }
         return edits
     }
 }

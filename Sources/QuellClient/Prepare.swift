@@ -28,13 +28,14 @@ public struct Prepared: Sendable {
     /// Whether the stream is transactional, in which case the link stops that stream.
     ///
     /// The link then has no headers: an Unsubscribe button would also stop password resets.
+    /// From a node without `public_url`, its `url` is empty too.
     public let isTransactional: Bool
-    fileprivate let link: MessageLink?
+    fileprivate let link: MessageLink
 
     /// What to do now; an allow that has grown old has to be prepared again.
     public var next: Next {
         switch answer.next {
-        case .send: link.map(Next.send) ?? .keep(until: nil)
+        case .send: .send(link)
         case .drop(let reason): .drop(reason: reason)
         case .keep(let until): .keep(until: until)
         }
@@ -104,14 +105,12 @@ extension Quell {
                     answer: answer(addresses[at], result?.check, since: asked, failure),
                     hashes: result?.hashes ?? [],
                     isTransactional: isTransactional,
-                    link: result?.link.map {
-                        MessageLink(
-                            address: addresses[at],
-                            url: $0.url,
-                            headers: isTransactional ? [] : $0.headers,
-                            returnPath: $0.returnPath
-                        )
-                    }
+                    link: MessageLink(
+                        address: addresses[at],
+                        url: result?.link?.url ?? "",
+                        headers: isTransactional ? [] : result?.link?.headers ?? [],
+                        returnPath: result?.link?.returnPath
+                    )
                 )
             }
         }

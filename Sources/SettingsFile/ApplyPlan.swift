@@ -30,8 +30,13 @@ extension SettingsStep {
         case (.create, 1) where differences[0].action == .restore:
             _ = try client.restoreTenant(names[0])
         case (.create, 1): _ = try client.addTenant(names[0])
-        case (.create(let streamClass), 2):
-            _ = try client.addStream(tenant: names[0], name: names[1], streamClass: streamClass)
+        case (.create(let streamClass, let isEssential), 2):
+            _ = try client.addStream(
+                tenant: names[0],
+                name: names[1],
+                streamClass: streamClass,
+                isEssential: isEssential
+            )
         case (.create, _):
             _ = try client.addTopic(tenant: names[0], stream: names[1], name: names[2])
         case (.delete, 1): _ = try client.removeTenant(names[0])

@@ -27,8 +27,12 @@ struct SettingGroup: Sendable {
             + (kind == .retention ? [SettingGroup(level: .tenant, setting: nil)] : [])
     }
 
+    static let essentialRoute: String = StreamFlag.essential.definition.path.description
+
     var route: String { setting?.path.description ?? "/v1/domain-rules" }
     var form: SettingFileForm { setting?.file ?? .domainRules }
+    /// Whether it is the setting `essential` of a stream.
+    var isEssential: Bool { route == SettingGroup.essentialRoute }
 
     /// The fields of a POST with these settings.
     func fields(_ settings: [JSONMember]) -> [JSONMember] {

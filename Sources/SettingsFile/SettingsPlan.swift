@@ -69,7 +69,7 @@ struct Difference {
 /// One request of a plan.
 struct SettingsStep {
     enum Work {
-        case create(streamClass: String)
+        case create(streamClass: String, isEssential: Bool?)
         /// The settings that change, as the route takes them; null resets one.
         case set(SettingGroup, [JSONMember])
         case delete
@@ -87,6 +87,7 @@ package struct SettingsPlan {
     var deletions: [SettingsStep] = []
     /// The tenants, streams and topics among `kept`.
     private(set) var keptItems: [Difference] = []
+    private let isForEmptyCluster: Bool
     /// The omitted items whose opt-outs `measureDeletions` has counted.
     var omitted: [Difference] = []
     /// What the cluster has and the file lacks, and that stays because `prunes` is false.
@@ -109,11 +110,6 @@ package struct SettingsPlan {
     package var shortened: [String] { warned(isPermanent: false) }
     /// Settings that will be turned on, and cannot be turned off again.
     package var permanent: [String] { warned(isPermanent: true) }
-    /// Streams that will no longer be essential, such as `acme/account`.
-    package var noLongerEssential: [String] {
-        changes.flatMap(\.differences).filter { $0.setting == "essential" && $0.old.bool == true }
-            .map { $0.names.joined(separator: "/") }
-    }
 
     private func warned(isPermanent: Bool) -> [String] {
         changes.flatMap { step -> [String] in
@@ -129,6 +125,7 @@ package struct SettingsPlan {
         throws(Failure)
     {
         self.prunes = prunes
+        isForEmptyCluster = stored.isEmpty
         try compare(stored.tenants, wanted.tenants, .tenant, below: [])
     }
 
@@ -142,12 +139,20 @@ package struct SettingsPlan {
         for item in wanted {
             let names: [String] = parents + [item.name]
             let old: StoredItem? = byName[item.name]
-            try create(item, unless: old, level, names)
-            for group in level.groups {
+            let hasTopicsFirst: Bool = try item.getsTopicsFirst(old, isInEmpty: isForEmptyCluster)
+            var first: WantedItem = item
+            if hasTopicsFirst { first.isEssential = false }
+            try create(first, unless: old, level, names)
+            // A file that omits `essential` keeps it, even with `prunes`.
+            for group in level.groups
+            where !group.isEssential || (item.isEssential != nil && !hasTopicsFirst) {
                 try compare(old, item, group, names)
             }
             guard let below = level.below else { continue }
             try compare(old?.children ?? [], item.children, below, below: names)
+            for group in level.groups where group.isEssential && hasTopicsFirst {
+                try compare(old, item, group, names)
+            }
         }
         let named: Set<String> = Set(wanted.map(\.name))
         for item in stored where !item.isDeleted && !named.contains(item.name) {
@@ -171,8 +176,20 @@ package struct SettingsPlan {
         var added = Difference(action: .add, names: names)
         guard let old else {
             let streamClass: String = item.streamClass ?? "marketing"
-            if level == .stream { added.new = .string(streamClass) }
-            let work: SettingsStep.Work = .create(streamClass: streamClass)
+            if level == .stream {
+                do throws(Refused) {
+                    try NewStream.requireChoices(
+                        name: item.name,
+                        streamClass: item.streamClass,
+                        isEssential: item.isEssential
+                    )
+                } catch { throw item.source.fault("\(added.subject): \(error.detail)") }
+                added.new = .string(streamClass)
+            }
+            let work: SettingsStep.Work = .create(
+                streamClass: streamClass,
+                isEssential: item.isEssential
+            )
             return changes.append(SettingsStep(names: names, work: work, differences: [added]))
         }
         guard !old.isDeleted || old.isRestorable else {
@@ -187,7 +204,10 @@ package struct SettingsPlan {
             )
         }
         guard old.isDeleted else { return }
-        let work: SettingsStep.Work = .create(streamClass: old.streamClass ?? "marketing")
+        let work: SettingsStep.Work = .create(
+            streamClass: old.streamClass ?? "marketing",
+            isEssential: nil
+        )
         let restored = Difference(action: .restore, names: names)
         changes.append(SettingsStep(names: names, work: work, differences: [restored]))
     }
@@ -268,6 +288,23 @@ package struct SettingsPlan {
     /// Byte by byte: Swift's equality of strings takes two spellings of an accent for one.
     private static func isSame(_ left: JSONValue, _ right: JSONValue) -> Bool {
         left.canonical.text.utf8.elementsEqual(right.canonical.text.utf8)
+    }
+}
+
+extension WantedItem {
+    /// Whether this is a stream that gets new topics, and only then becomes essential.
+    ///
+    /// An essential stream takes no new topic, but an export must apply to an empty cluster.
+    fileprivate func getsTopicsFirst(_ old: StoredItem?, isInEmpty: Bool) throws(Failure) -> Bool {
+        let wasEssential: Bool = old?.settings[SettingGroup.essentialRoute]?.isEmpty == false
+        guard isEssential ?? wasEssential else { return false }
+        let known: Set<String> = Set((old?.children ?? []).filter { !$0.isDeleted }.map(\.name))
+        guard let topic = children.first(where: { !known.contains($0.name) }) else { return false }
+        guard isInEmpty else {
+            let detail: String = Refused.topicOfEssentialStream.detail
+            throw topic.source.fault("topic \(name)/\(topic.name): \(detail)")
+        }
+        return true
     }
 }
 

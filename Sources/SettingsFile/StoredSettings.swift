@@ -32,6 +32,8 @@ struct StoredItem {
 /// All settings of a cluster, or of one tenant, as one node had them.
 package struct StoredSettings {
     let tenants: [StoredItem]
+    /// Whether the cluster has no tenant at all.
+    let isEmpty: Bool
 
     /// Reads them from a node that has every acknowledged change.
     ///
@@ -44,7 +46,9 @@ package struct StoredSettings {
         try client.awaitCurrentSettings()
         let byName = Dictionary((wanted?.tenants ?? []).map { ($0.name, $0) }) { first, _ in first }
         var tenants: [StoredItem] = []
-        for row in try client.tenants().rows where only == nil || row.name == only {
+        let rows: [TenantRow] = try client.tenants().rows
+        isEmpty = rows.isEmpty
+        for row in rows where only == nil || row.name == only {
             var tenant = StoredItem(
                 name: row.name,
                 isDeleted: row.isDeleted,
@@ -142,6 +146,9 @@ extension StoredItem {
                 let known: [JSONMember] = group.inFile(stored)
                 unknown += stored.filter { group.inFile([$0]).isEmpty }
                     .map { "\(names.joined(separator: "/")): \(group.path(of: [$0.name]))" }
+                if group.isEssential, known.isEmpty, item.streamClass == "transactional" {
+                    members.append(JSONMember(name: "essential", value: .bool(false)))
+                }
                 guard case .section(let key) = group.form.keys else {
                     members += known
                     continue

@@ -14,6 +14,8 @@ struct WantedItem {
     let source: FileValue
     /// Of a stream, if the file names it.
     var streamClass: String?
+    /// The same.
+    var isEssential: Bool?
     /// By route, as the file has them.
     var settings: [String: [JSONMember]] = [:]
     var children: [WantedItem] = []
@@ -97,7 +99,10 @@ extension WantedItem {
     ) throws(Failure) {
         let json: JSONValue = try value.json(of: name)
         do throws(Refused) {
-            _ = try group.form.read(name, JSONValue.null.overlaid(with: json))
+            // Only `false` removes `essential`, so an empty text is invalid there.
+            let given: JSONValue = group.isEssential ? json : JSONValue.null.overlaid(with: json)
+            let read: JSONValue = try group.form.read(name, given)
+            if group.isEssential { isEssential = read.bool }
         } catch { throw value.fault("\(group.path(of: [name])): \(error.detail)") }
         settings[group.route, default: []].append(JSONMember(name: name, value: json))
     }

@@ -62,6 +62,9 @@ public func giveMemoryBack() {
     _ = mallopt(M_TRIM_THRESHOLD, 2 * Limits.mappedBlockBytes)
 }
 
+/// Returns freed memory to the system; it can take milliseconds, so no event loop may call it.
+public func trimFreedMemory() { malloc_trim(0) }
+
 /// Wakes one sleeping thread; signals that nobody awaits add up to one.
 struct Bell: ~Copyable, Sendable {
     let descriptor: Int32

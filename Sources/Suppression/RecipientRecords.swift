@@ -65,11 +65,14 @@
         /// A scope with `.any` asks about any of its mail, as a check does.
         public func ruling(on scope: Scope, _ streamClass: StreamClass) -> Ruling {
             let query = Query(person: person, scope: scope, streamClass: streamClass)
+            let candidates: [KeyedMark] = exceptionRecords
             let stops: [ActiveStop] = records.compactMap { record in
                 guard query.isConcerned(by: record.key) else { return nil }
-                let writes: [SuppressingDot] = activeWrites(of: record, in: scope)
+                let writes: [SuppressingDot] = activeWrites(of: record, in: scope, candidates)
                 guard record.mark == nil || !writes.isEmpty else { return nil }
-                let exceptions: [MarkKey] = exceptionsInEffect(to: record.key, within: scope)
+                let exceptions: [MarkKey] =
+                    candidates.contains { $0.key.overridden == record.key }
+                    ? exceptionsInEffect(to: record.key, within: scope) : []
                 return ActiveStop(
                     key: record.key,
                     writes: writes,
@@ -93,13 +96,14 @@
         public func exceptionsInEffect(to wide: MarkKey, within scope: Scope) -> [MarkKey] {
             guard wide.scope.topic == .any, let record = records.first(where: { $0.key == wide })
             else { return [] }
-            return records.filter { other in
+            let candidates: [KeyedMark] = exceptionRecords
+            return candidates.filter { other in
                 let own: Scope = other.key.scope
                 guard other.key.overridden == wide, scope.includes(own) || own.includes(scope),
                     let exception = other.mark, survivesErasures(other)
                 else { return false }
                 return liveWrites(of: record).contains { exception.covers($0.dot) }
-                    && activeWrites(of: record, in: own).isEmpty
+                    && activeWrites(of: record, in: own, candidates).isEmpty
             }.map(\.key)
         }
 
@@ -171,6 +175,11 @@
             return MarkKey(person: key.person, scope: wide, reason: reason).exception(at: scope)
         }
 
+        /// Selected once for each question, whose cost then grows linearly with the other records.
+        private var exceptionRecords: [KeyedMark] {
+            bug == .exceptionInTopicRecord ? records : records.filter(\.key.reason.isException)
+        }
+
         private var erasureRecord: KeyedMark? {
             records.first { $0.key.reason == .erasure && $0.key.person == person }
         }
@@ -186,8 +195,12 @@
         }
 
         /// The live writes of a record that no exception covers for all mail of a scope.
-        private func activeWrites(of record: KeyedMark, in asked: Scope) -> [SuppressingDot] {
-            let exceptions: [Mark] = records.compactMap { other in
+        private func activeWrites(
+            of record: KeyedMark,
+            in asked: Scope,
+            _ candidates: [KeyedMark]
+        ) -> [SuppressingDot] {
+            let exceptions: [Mark] = candidates.compactMap { other in
                 let scope: Scope = other.key.scope
                 guard asked.stream != .any, scope.width < record.key.scope.width,
                     scope.includes(asked) || bug == .exceptionAnswersWideCheck,

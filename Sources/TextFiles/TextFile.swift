@@ -45,6 +45,11 @@ package enum TextFile {
         return try decode("/proc/self/fd/\(descriptor)")
     }
 
+    /// A key or a secret, without the blank space that an editor or a shell leaves around it.
+    package static func secret(_ path: String, limitBytes: Int) throws(TextFileError) -> String {
+        try read(path, limitBytes: limitBytes).trimmingCharacters(in: .whitespacesAndNewlines)
+    }
+
     private static func decode(_ path: String) throws(TextFileError) -> String {
         var encoding: String.Encoding = .utf8
         let text: String

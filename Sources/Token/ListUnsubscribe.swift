@@ -14,7 +14,7 @@ public struct ListUnsubscribe: Sendable {
     /// The whole value of List-Unsubscribe-Post.
     public static let postValue = "List-Unsubscribe=One-Click"
 
-    /// What links begin with, without a trailing slash.
+    /// What links begin with, without a trailing slash; empty if no link can be made.
     public let base: String
     /// Whose mail the cluster reads; nil for none.
     public let mailDomain: String?
@@ -40,6 +40,9 @@ public struct ListUnsubscribe: Sendable {
         let own = base.utf8.count + (mailDomain?.utf8.count ?? 0)
         precondition(fixed + own <= Limits.headerCharacters)
     }
+
+    /// A value without a base, for a node that has no public URL.
+    public var withoutBase: ListUnsubscribe { ListUnsubscribe(base: "", mailDomain: mailDomain) }
 
     private init(base: String, mailDomain: String?) {
         self.base = base

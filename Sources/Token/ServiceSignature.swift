@@ -37,14 +37,39 @@ public enum ServiceSignature {
         guard let signature = decoded(base64: signature), let key = unarmoured(key) else {
             return false
         }
-        return unsafe quell_is_rsa_signed(
-            Array(key),
-            key.count,
-            text,
-            text.count,
-            signature,
-            signature.count
-        ) == 1
+        return isValid(rsa: signature, over: text, der: Array(key))
+    }
+
+    /// The same for a signature's bytes, and a SubjectPublicKeyInfo in DER.
+    package static func isValid(rsa signature: [UInt8], over text: [UInt8], der: [UInt8]) -> Bool {
+        unsafe quell_is_rsa_signed(der, der.count, text, text.count, signature, signature.count)
+            == 1
+    }
+
+    /// Whether an Ed25519 key, raw or a SubjectPublicKeyInfo in DER, has signed a text.
+    package static func isValid(ed25519 signature: [UInt8], over text: [UInt8], key: [UInt8])
+        -> Bool
+    {
+        let start: [UInt8] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0]
+        let raw: ArraySlice<UInt8> = key.dropFirst(key.starts(with: start) ? start.count : 0)
+        let known = try? Curve25519.Signing.PublicKey(rawRepresentation: raw)
+        return known?.isValidSignature(signature, for: text) == true
+    }
+
+    /// Whether a P-256 key, a point or a SubjectPublicKeyInfo in DER, has signed a text.
+    ///
+    /// The signature is `r` and `s`, of 32 bytes each.
+    package static func isValid(p256 signature: [UInt8], over text: [UInt8], key: [UInt8]) -> Bool {
+        do {
+            let known: P256.Signing.PublicKey =
+                switch key.count {
+                case 33: try .init(compressedRepresentation: key)
+                case 65: try .init(x963Representation: key)
+                default: try .init(derRepresentation: key)
+                }
+            let said = try P256.Signing.ECDSASignature(rawRepresentation: signature)
+            return known.isValidSignature(said, for: text)
+        } catch { return false }
     }
 
     /// The result of checking a signature against pinned certificates.

@@ -13,7 +13,7 @@ public import Suppression
 
 /// What a site knows of its key.
 public struct SiteKeyFile: Equatable, Sendable {
-    private static let prefix: [UInt8] = Array("qs_".utf8)
+    static let prefix: [UInt8] = Array("qs_".utf8)
 
     /// The key's ID.
     public let id: UInt32

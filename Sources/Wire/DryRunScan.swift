@@ -1,10 +1,15 @@
 // Recognizes a request for a dry run, also in a JSON body that is too long to parse at once.
 
 extension JSONMember {
-    /// Also for `dry-run` and `dryRun`; every value is true unless it clearly means false.
-    package var asksForDryRun: Bool {
+    /// Also for `dry-run` and `dryRun`.
+    package var isNamedDryRun: Bool {
         let letters: String = name.lowercased().filter { $0 != "_" && $0 != "-" }
-        guard letters == "dryrun" else { return false }
+        return letters == "dryrun"
+    }
+
+    /// Every value is true unless it clearly means false.
+    package var asksForDryRun: Bool {
+        guard isNamedDryRun else { return false }
         let word: String = (value.string ?? value.text).lowercased()
         return !["false", "0", "no", "off", "null", "none"].contains(word)
     }

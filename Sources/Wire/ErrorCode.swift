@@ -13,6 +13,7 @@ public enum ErrorCode: String, CaseIterable, Sendable {
     case unknownKey = "unknown_key"
     case unknownSecret = "unknown_secret"
     case staleVersion = "stale_version"
+    case essentialStream = "essential_stream"
     case unknownVoter = "unknown_voter"
     case nodeNotConnected = "node_not_connected"
     case voterBehind = "voter_behind"

@@ -200,6 +200,7 @@ extension FakeNode: AdminListener, SettingsStore {
     var isOutOfContact: Bool { false }
 
     func now() -> Instant { Instant(bootNanos: runningNanos, wallMillis: wallMillis) }
+    func isLocal(_ exchange: Exchange) -> Bool { false }
     func isAbandoned(_ exchange: Exchange) -> Bool { hasClientLeft }
     func requestLease() { if hasMajority { provenNanos = Clock.bootNanoseconds() } }
 
@@ -310,6 +311,7 @@ extension FakeNode: RecoveryState, NodeMonitor, HistoryReader {
     func stalenessNanos(now: UInt64) -> UInt64? { nil }
     func counts() -> (marks: Int, owed: Int, probations: Int) { (0, 0, 0) }
 
+    func reportedFormat(of node: NodeID) -> UInt16? { nil }
     func currentTraffic() -> TrafficHistory { TrafficHistory() }
     func metricsPage() -> [UInt8] { [] }
     func hasErased(_ tenant: KnownTenant) -> Bool { false }
@@ -336,6 +338,7 @@ extension FakeNode: FunctionDeployments, RepairControl, BackupControl {
     var labels: [ArtifactDigest: ArtifactLabel] { [:] }
     var progress: (found: Int, settled: Int) { (0, 0) }
     var isDamaged: Bool { false }
+    var record: RepairRecord { RepairRecord() }
     var isStranded: Bool { false }
 
     func isBuiltIn(_ name: String) -> Bool { name == "check" }

@@ -94,6 +94,9 @@ def deployed_rows(session):
             session.dir / "deployed.txt", map(path, asked), header=f"Authorization: {key}")
         with session.server(Nginx, "x" * length) as nginx:
             for isolation in ISOLATIONS:
+                # A release that lacks `--no-compare` may be measured, so no version is replaced.
+                if isolation != ISOLATIONS[0]:
+                    fn(session, "rm", "check", "--cluster", str(node.cluster.file))
                 deploy(session, node, checking(session, isolation))
 
                 def reference():

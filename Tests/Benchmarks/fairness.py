@@ -16,6 +16,7 @@ from rounds import percentile, repeated
 from rules import new_tenant
 from sending_day import Https, Side, batches
 from session import Row, Session
+from webhook_backlog import backlog_rows
 from webhook_storm import webhook_rows
 
 SIZES = (100, 10_000)
@@ -89,4 +90,4 @@ def fairness_rows(session: Session) -> list[Row]:
             load = f"{BATCH_CONNECTIONS} connections with batches of {size:,}"
             rows += [sampled("fairness", f"p99 of a check during {load}", list(p99s), "ms"),
                      sampled("fairness", f"messages prepared by {load}", list(rates), "k/s")]
-    return rows + webhook_rows(session)
+    return rows + backlog_rows(session) + webhook_rows(session)

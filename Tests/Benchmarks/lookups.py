@@ -27,6 +27,7 @@ def rule(folder: Path, source: str, keys: int) -> Path:
     (folder / "index.js").write_text(source)
     (folder / "smoke.http").write_text("GET /v1/check?stream=marketing&address=a@example.com\n")
     manifest = ("name: check\nversion: 1.0.0\nkind: check\nsees: [address]\n"
+                "classes: [marketing, transactional]\n"
                 "build: {entry: index.js}\nsmoke: [{request: smoke.http}]\n")
     if keys:
         people.write_csv(folder / "listed.csv", people.suppressed(keys))

@@ -47,7 +47,7 @@ def rule_rows(session):
         for count in (1, TENANTS):
             while len(tenants) < count:
                 tenants.append(new_tenant(node.cluster))
-                activate_for(node.cluster, session.dir / "owned/.build/check.qfn", tenants[-1][0])
+                activate_for(node.cluster, session.dir / "owned/.build/owned.qfn", tenants[-1][0])
             rates, memory = measure(session, node, tenants)
             rows.append(Row(
                 "rules", f"HTTP GET check with {count} tenants' rules; anonymous memory",

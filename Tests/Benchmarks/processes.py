@@ -103,7 +103,7 @@ def blocks_bytes(path):
 
 def metrics(node):
     """The numbers of a node's /metrics, by sample name with its labels."""
-    text = cluster.call(node.admin, "GET", "/metrics").text
+    text = cluster.scrape(node.admin)
     return {
         line.rpartition(" ")[0]: float(line.rpartition(" ")[2])
         for line in text.splitlines() if line and not line.startswith("#")}

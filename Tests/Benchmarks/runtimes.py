@@ -164,7 +164,7 @@ def rule_row(session: Session, node: cluster.Node) -> Row:
     requests = write_requests(session.dir / "rule.txt", [allowed], header=f"Authorization: {key}")
     port = cluster.split(node.http)[1]
     taken = rounds.repeated(lambda: micros(session, node.pid, port, requests, 16), session.rounds)
-    told(node, "check")
+    told(node, "role-accounts")
     return own_row("a check through a rule", taken, tolerance=CPU_BOUND)
 
 

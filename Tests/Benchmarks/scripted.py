@@ -47,7 +47,7 @@ def cost_rows(session, folder):
         for isolation, calls in COSTS:
             said = run([
                 cluster.BINARY, "function-child", "script-cost", LIBRARY, "wide",
-                folder / ".build" / "check.qfn", session.dir / "cache" / "quell" / "code",
+                folder / ".build" / "rules.qfn", session.dir / "cache" / "quell" / "code",
                 isolation, calls], 120)
             taken[isolation].append(float(said.split()[0]) / 1e3)
         rounds.end_turn()

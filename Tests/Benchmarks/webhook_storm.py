@@ -5,9 +5,9 @@ import contextlib
 import itertools
 import statistics
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 
-from api import Api, one_click
+from api import FORM, ONE_CLICK, Api, one_click
 from balancers import filled, started
 from busy_webhook import CREDENTIALS, BusyWebhook, Request, timed
 from cluster import Node, address, call, eventually, is_heard, split
@@ -77,6 +77,49 @@ async def share_in_time(node: Node, request: Request, call_seconds: float) -> fl
     return late.count(200) / len(late)
 
 
+async def failed_beside_flood(target: str, node: Node, request: Request) -> int:
+    """For 30 s, 500 calls a second are each given up after 1 s; counts failures in the last 5 s."""
+    async def status(request: Request, seconds: float) -> int | None:
+        with contextlib.suppress(OSError, EOFError):
+            return await asyncio.wait_for(post(target, request), seconds)
+        return None
+
+    check: Request = (
+        "/v1/check", b'{"stream": "marketing", "addresses": ["ann@example.com"]}',
+        {"Content-Type": "application/json", "Authorization": f"Bearer {node.cluster.api_key}"})
+    others = [check] * 10 + [(f"/u/{link['token']}", ONE_CLICK.encode(), {"Content-Type": FORM})
+                             for link in Api(node).links([address() for _ in range(10)])]
+    calls, probes, begun = [], [], time.monotonic()
+    while (due := len(calls) / 500) < 30:
+        await asyncio.sleep(begun + due - time.monotonic())
+        calls.append(asyncio.create_task(status(request, 1)))
+        if due >= 25 and len(calls) % 125 == 0:
+            probes.append(asyncio.create_task(status(others.pop(), 5)))
+    await asyncio.gather(*calls)
+    return sum(one != 200 for one in await asyncio.gather(*probes))
+
+
+@contextlib.contextmanager
+def balanced(session: Session, name: str, nodes: list[Node]) -> Iterator[str]:
+    """The address of a shipped load balancer."""
+    port = session.block()
+    with started(name, filled(name, nodes, port, None), session.dir) as balancer:
+        try:
+            eventually(lambda: is_heard(port), name)
+            yield f"127.0.0.1:{port}"
+        finally:
+            balancer.terminate()
+
+
+def flood_row(session: Session, name: str, title: str) -> Row:
+    with session.nodes(3, "--worker-threads", "1") as nodes:
+        hook, work = deployed(session, nodes[0])
+        with balanced(session, name, nodes) as target:
+            failed = asyncio.run(failed_beside_flood(target, nodes[0], hook.request("basic", work)))
+    return Row("fairness", f"clicks and checks that fail behind {title} beside 500 calls a second",
+               f"{failed} of 20", goal="0", is_met=not failed)
+
+
 def deployed(session: Session, node: Node) -> tuple[BusyWebhook, int]:
     folder = session.folder("webhook")
     folder.mkdir()
@@ -85,17 +128,13 @@ def deployed(session: Session, node: Node) -> tuple[BusyWebhook, int]:
 
 
 def webhook_rows(session: Session) -> list[Row]:
-    rows = []
+    rows = [flood_row(session, "haproxy.cfg", "HAProxy"), flood_row(session, "nginx.conf", "nginx")]
     with session.nodes(3, "--worker-threads", "1") as nodes:
-        (hook, work), port = deployed(session, nodes[0]), session.block()
-        config = filled("haproxy.cfg", nodes, port, None)
-        with started("haproxy.cfg", config, session.dir) as balancer, \
-                contextlib.ExitStack() as stack:
-            stack.callback(balancer.terminate)
-            eventually(lambda: is_heard(port), "HAProxy")
+        hook, work = deployed(session, nodes[0])
+        with balanced(session, "haproxy.cfg", nodes) as target:
             for credential in CREDENTIALS:
                 failed = asyncio.run(failed_checks(
-                    f"127.0.0.1:{port}", nodes[0].cluster.api_key, hook.request(credential, work)))
+                    target, nodes[0].cluster.api_key, hook.request(credential, work)))
                 rows.append(Row("fairness", f"checks that fail behind HAProxy beside 450 callers "
                                 f"({credential})", f"{failed} of 10", goal="0", is_met=not failed))
     with session.node("--worker-threads", "1") as node:

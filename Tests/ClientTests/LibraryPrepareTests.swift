@@ -136,6 +136,17 @@ private func withNodes(
         }
     }
 
+    @Test("transactional mail is sent without a link if the node has no public URL")
+    func transactionalWithoutLink() throws {
+        let bare: String = #"{"address":"bob@x.org","decision":"allow"}"#
+        let line: Line = .last(answer(#"{"results":[\#(bare)],"class":"transactional"}"#))
+        try withNodes(line) { quell, _ in
+            let made: [Prepared] = try quell.prepare(["bob@x.org"], stream: "s")
+            guard case .send(let link) = made[0].next else { throw CancellationError() }
+            #expect(link.url.isEmpty && link.headers.isEmpty && link.returnPath == nil)
+        }
+    }
+
     @Test("an allow without a link, and one for another address, are passed over")
     func brokenNodes() throws {
         let bare: String = #"{"address":"bob@x.org","decision":"allow"}"#

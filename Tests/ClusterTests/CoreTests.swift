@@ -217,6 +217,18 @@ private func dots(_ first: UInt64, _ last: UInt64) -> DotRange {
         #expect(stage.core.waitingCount == Limits.waitingWritesCount)
     }
 
+    @Test(
+        "senders' writes leave a quarter of the gate and of the log's queue to recipients",
+        arguments: [(1, 6_144), (4, 3_072)]
+    )
+    func reserve(changesCount: Int, acceptedCount: Int) {
+        var stage = Stage()
+        let reported = Array(repeating: Draft.stated(key, source: .function), count: changesCount)
+        for n in 0..<UInt64(Limits.waitingWritesCount) { _ = stage.ask(n, reported) }
+        #expect(stage.core.waitingCount == acceptedCount)
+        for n in 0..<UInt64(2_048) { #expect(answers(stage.ask(100_000 + n)).isEmpty) }
+    }
+
     @Test("a single voter vouches for itself at every tick")
     func vouches() {
         var stage = Stage()

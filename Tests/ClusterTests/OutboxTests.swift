@@ -13,9 +13,10 @@ private func click(
     person: UInt64 = 1,
     _ source: Source = .oneClick,
     _ reason: Reason = .unsubscribe,
-    until: UInt64 = 0
+    until: UInt64 = 0,
+    tenant: TenantID = TenantID(raw: 7)
 ) -> HandedWrite {
-    let someone = Person(tenant: TenantID(raw: 7), recipient: Recipient(high: 0, low: person))
+    let someone = Person(tenant: tenant, recipient: Recipient(high: 0, low: person))
     let key = MarkKey(person: someone, scope: .tenant, reason: reason)
     var write = HandedWrite(
         stamp: RequestStamp(id: Recipient(high: 0, low: id), body: HandedWrite.nodeMadeBody),
@@ -140,6 +141,21 @@ extension CacheWriter {
         ]
         #expect(answers == refusals.map { .refuse(ticket, $0) })
         #expect(node.cache.outbox.count == 4 && node.cache.outbox.refusedCount == 2)
+    }
+
+    @Test("a tenant that fills the outbox leaves room for others", arguments: [false, true])
+    func otherTenants(isOfFunction: Bool) {
+        var bounds = CacheBounds()
+        bounds.outboxCount = 256
+        var outbox = Outbox(bounds: bounds, bugs: SeededBugs())
+        let kept = (UInt64(1)...3).map { tenant in
+            (tenant * 1_000..<tenant * 1_000 + 300).count { n in
+                let source: Source = isOfFunction ? .function : .oneClick
+                let write = click(n, person: n, source, tenant: TenantID(raw: tenant))
+                return outbox.add(write, sinceNanos: 1) == .added
+            }
+        }
+        #expect(kept == [isOfFunction ? 128 : 256, 4, 4])
     }
 
     @Test("only opt-outs from links, pages and functions are kept")

@@ -24,11 +24,10 @@ import Testing
         #expect(!all.reason.blocks(.transactional))
     }
 
-    @Test("only the sender blocks a whole essential stream", arguments: facts)
+    @Test("only a stated block stops a whole essential stream", arguments: facts)
     func essential(fact: ReportedFact) {
         let record = Resolved(fact, in: Self.whole, stream: .essential)
-        let isDeliberate = fact == .staffBlock || fact == .stopWithoutReason
-        #expect(record.reason.blocks(.transactional) == isDeliberate)
+        #expect(record.reason.blocks(.transactional) == (fact == .staffBlock))
     }
 
     @Test("leaving a topic stops exactly that topic", arguments: StreamKind.allCases)

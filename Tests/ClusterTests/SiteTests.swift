@@ -12,7 +12,7 @@ private let onlyAcme: SiteTenants = SiteTenants([acme])
 
 private let rights: SiteRights = SiteRights(
     SiteKey(name: "tokyo", id: 7, tenants: onlyAcme, sealed: [])
-) { _ in acme }
+) { $0 == "acme" ? acme : globex }
 private let sender: NodeReport = NodeReport(
     node: NodeID(raw: 7 << 32 | 1),
     name: "e1",
@@ -50,17 +50,41 @@ private func stream(of tenant: TenantID, generation: UInt64 = 1) -> Register {
     return register(setting, generation: generation)
 }
 
+/// The functions of an upstream node with the versions 1, 2, … of these names and owners.
+private func functions(_ versions: [(name: String, owner: String?)] = []) -> Rollout {
+    var all: Rollout = Rollout(own: NodeID(raw: 1), voters: VoterSet(generation: 0, slots: []))
+    for (at, (name, owner)) in versions.enumerated() {
+        let digest: ArtifactDigest = RolloutStory.digest(.init(at + 1))
+        all.artifacts[digest] = ArtifactNotice(
+            digest: digest,
+            name: name,
+            bytes: 1,
+            publishedMillis: 1,
+            state: .ready
+        )
+        all.artifacts[digest]?.owner = owner
+    }
+    return all
+}
+
 extension SiteSettings {
     /// Makes `all` the settings in effect; returns what a connected site of acme receives.
     fileprivate mutating func set(
         _ all: [Register],
         without gone: [Register] = [],
+        having known: Rollout = functions(),
         at nanos: UInt64
     ) -> [[UInt8]]? {
         var signatories: Signatories = Signatories(trustsUpstream: true)
         #expect(signatories.keep(all) { _ in false }.isEmpty)
-        return update((all + gone).map(\.name), from: signatories, Material(), nowNanos: nanos)
-            .registers(for: onlyAcme)?.map(\.name)
+        return update(
+            (all + gone).map(\.name),
+            from: signatories,
+            Material(),
+            functions: known,
+            nowNanos: nanos
+        )
+        .registers(for: onlyAcme)?.map(\.name)
     }
 
     fileprivate mutating func lease(requestedAt nanos: UInt64) -> [[UInt8]]? {
@@ -146,14 +170,121 @@ extension SiteSettings {
         #expect(sent.map(\.count) == [1] && sent.map(\.people) == [[people[1]]])
     }
 
+    @Test("a site gets no record through a full bucket or an earlier connection's subscription")
+    func unaskedRecords() {
+        func sent(lookups: UInt64, isInherited: Bool) -> [CacheMessage] {
+            var bounds: CacheBounds = CacheBounds()
+            bounds.interestLinesCount = 1
+            var holder: Holder = Holder(bounds: bounds)
+            var effects: [HolderEffect] = []
+            var now: Instant = Instant(bootNanos: 1_000_000_000, wallMillis: 1_700_000_000_000)
+            let people: [Person] = (1...lookups).map {
+                Person(tenant: acme, recipient: Recipient(high: $0, low: 1))
+            }
+            let link: CacheLink = CacheLink(raw: 1)
+            for one in [link, CacheLink(raw: 2)] {
+                holder.step(.linkedSite(one, [], onlyAcme), now: now, into: &effects)
+            }
+            holder.step(.received(link, .lookup(number: 1, people)), now: now, into: &effects)
+            now = Instant(bootNanos: 1_200_000_000, wallMillis: now.wallMillis)
+            if isInherited {
+                holder.step(.unlinked(link), now: now, into: &effects)
+                holder.step(.linkedSite(link, [], onlyAcme), now: now, into: &effects)
+            }
+            let dot: Dot = Dot(
+                origin: Origin(node: NodeID(raw: 9), epoch: Epoch(raw: 1)),
+                sequence: 1
+            )
+            let body: Change.Body = .suppress(
+                MarkKey(person: people[0], scope: .tenant, reason: .unsubscribe),
+                SuppressingDot(dot: dot, time: HybridTime(raw: 1), source: .page)
+            )
+            let change: Change = Change(dot: dot, time: HybridTime(raw: 1), body: body)
+            effects = []
+            holder.step(.did(.show(sequence: 1, change)), now: now, into: &effects)
+            return effects.compactMap { if case .send(link, let one) = $0 { one } else { nil } }
+        }
+        let gap = CacheBeat(count: 1, bootNanos: 1_200_000_000, stalenessNanos: nil, load: 2)
+        #expect(sent(lookups: 9, isInherited: false) == [.beat(gap)])
+        #expect(sent(lookups: 1, isInherited: true) == [])
+        let asked: [CacheMessage] = sent(lookups: 1, isInherited: false)
+        #expect(asked.count == 1 && asked != [.beat(gap)])
+    }
+
+    @Test("a rule of a tenant that a new key adds has no grace period", arguments: [false, true])
+    func addedTenant(isCovered: Bool) {
+        var worker: RuleFreshness = RuleFreshness(boundNanos: 10)
+        worker.vouched(Lease(asOfNanos: 5, generation: 1))
+        var rule = Activation(name: "acme/list", digest: RolloutStory.digest(1), previous: nil)
+        rule.isNamedRule = true
+        worker.compare(
+            rule,
+            generation: 1,
+            running: nil,
+            classes: .all,
+            isCovered: isCovered,
+            now: 6
+        )
+        worker.compare(rule, generation: 1, running: nil, classes: .all, now: 7)
+        #expect(worker.overdue(now: 7).isEmpty == isCovered)
+    }
+
     @Test("a report passes only for a version of its function")
     func inventedVersions() {
         let reports: [TrialReport] = [1, 2, 3].map {
             TrialReport(name: "greet", generation: 1, digest: RolloutStory.digest($0))
         }
-        let names = [reports[0].digest: "greet", reports[1].digest: "other"]
-        let verdict = rights.judge(.rollout(.report(reports))) { names[$0] }
+        let known: Rollout = functions([("greet", nil), ("other", nil)])
+        let verdict = rights.judge(.rollout(.report(reports)), functions: known)
         #expect(verdict == .pass(.rollout(.report([reports[0]]))))
+    }
+
+    @Test("a version that names another tenant in `callers` is withheld, with its activation")
+    func callers() {
+        let known: Rollout = functions([("old", "globex"), ("old", "acme"), ("old", nil)])
+        let digests: [ArtifactDigest] = [1, 2, 3].map { RolloutStory.digest($0) }
+        let offered = rights.outgoing(.rollout(.have(known.notices)), functions: known)
+        #expect(offered == .rollout(.have(known.notices.filter { $0.digest != digests[0] })))
+        let want: CacheMessage = .rollout(.want(digests[0], offset: 0))
+        #expect(rights.judge(want, functions: known) == .ignore)
+        let all: [Register] = digests.map {
+            register(.function(Activation(name: "old", digest: $0, previous: nil)))
+        }
+        let sent: [Int?] = all.map {
+            var settings: SiteSettings = SiteSettings(startedNanos: 0)
+            return settings.set([$0], having: known, at: 1)?.count
+        }
+        #expect(sent == [0, 1, 1])
+        // The activation has overtaken its artifact.
+        for (at, isKept) in [false, true].enumerated() {
+            var settings: SiteSettings = SiteSettings(startedNanos: 0)
+            #expect(settings.set([all[at]], at: 1) == [all[at].name])
+            #expect(settings.set([all[at]], having: known, at: 2) == (isKept ? [] : nil))
+        }
+    }
+
+    @Test("a node's report keeps only versions that exist, and a site has few absent nodes")
+    func inventedFunctions() {
+        var claimed: NodeReport = sender
+        claimed.loaded = Set(1_000..<2_000)
+        for name in ["greet", "invented"] {
+            let version = RunningVersion(generation: 1, digest: RolloutStory.digest(1))
+            claimed.functions[name] = FunctionReport(version)
+        }
+        let notice: PeerNotice = .fleet(FleetUpdate(.own, claimed))
+        let known: Rollout = functions([("greet", nil)])
+        let verdict = rights.judge(notice, from: sender, functions: known) { _ in nil }
+        var kept: NodeReport?
+        if case .pass(.fleet(let update)) = verdict { kept = update.report }
+        #expect(kept?.functions.keys.sorted() == ["greet"])
+        #expect(kept?.loaded.count == Limits.siteEarlyVersionsCount)
+        var fleet: Fleet = Fleet()
+        for number in 1...1_000 as ClosedRange<UInt64> {
+            let id: NodeID = NodeID(raw: 7 << 32 | number)
+            let one = NodeReport(node: id, name: "e", region: "", zone: "z", isCache: true)
+            fleet.received(FleetUpdate(.lost, one), over: 1, now: .distantPast)
+        }
+        #expect(fleet.entries.count == Limits.siteLinksCount)
     }
 
     @Test("invented nodes fill a bounded table, in which a member's vote still fits")
@@ -195,6 +326,20 @@ extension SiteSettings {
         #expect(reads.filter { holder.awaitsReading($0) } == [])
     }
 
+    @Test("waiting writes are bounded for each key, take turns, and end with a revocation")
+    func waitingWrites() {
+        var queue: SiteWriteQueue<Int> = SiteWriteQueue()
+        let bytes: Int = Limits.siteWaitingBytes / 4
+        let added: [Int] = [10, 11, 12, 13, 14, 20, 21].filter {
+            queue.add($0, bytes: bytes, of: UInt32($0 / 10))
+        }
+        #expect(added == [10, 11, 12, 13, 20, 21])
+        let first: [Int?] = (0..<3).map { _ in queue.next() }
+        queue.keep(keys: [2])
+        let rest: [Int?] = (0..<2).map { _ in queue.next() }
+        #expect(first == [10, 20, 11] && rest == [21, nil] && queue.isEmpty)
+    }
+
     @Test("a site's findings do not displace a member's warning")
     func findings() throws {
         let warning = HealthFinding(.warning, "disk_space", node: "n1", "full", next: "")
@@ -229,7 +374,11 @@ extension SiteSettings {
             )
             return .log(number: 1, [entry])
         }
-        let verdict = rights.judge(notice("é\u{1B}[2J\n\u{9B}\u{202E}東"), from: sender) { _ in nil }
+        let verdict = rights.judge(
+            notice("é\u{1B}[2J\n\u{9B}\u{202E}東"),
+            from: sender,
+            functions: functions()
+        ) { _ in nil }
         #expect(verdict == .pass(notice("é [2J   東")))
     }
 }

@@ -114,6 +114,30 @@ import Testing
         }
     }
 
+    @Test("a voter with cache nodes stays after another has returned", arguments: [false, true])
+    func reconnecting(hasCaches: Bool) {
+        var drain: Drain = Drain()
+        let steps: [(UInt64, UInt64)] = [(0, 2), (9, 2), (10, 3), (11, 3), (13, 3)]
+        let answers: [Bool] = steps.map { second, link in
+            let now: RunningTime = .distantPast + second * 1_000_000_000
+            drain.observe(voting: [1, link], ready: [1, link], hasCaches: hasCaches, at: now)
+            return drain.asked(of: NodeID(raw: 1), in: health("sss"), queuedCalls: 0, at: now)
+                .mayStop
+        }
+        #expect(answers == [!hasCaches, true, !hasCaches, !hasCaches, true])
+    }
+
+    @Test("so does a replica, after another replica has become ready")
+    func reconnectingReplica() {
+        var drain: Drain = Drain()
+        let answers: [StopAnswer] = [0, 3].map { (second: UInt64) in
+            let now: RunningTime = .distantPast + second * 1_000_000_000
+            drain.observe(voting: [], ready: [8], hasCaches: true, at: now)
+            return drain.asked(of: NodeID(raw: 9), in: health("sss"), queuedCalls: 0, at: now)
+        }
+        #expect(answers == [.cachesReconnecting, .notVoting])
+    }
+
     /// The first voter asks at this second.
     private func ask(
         _ drain: inout Drain,

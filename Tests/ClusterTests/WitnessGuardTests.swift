@@ -74,6 +74,27 @@ private struct Start {
         }
     }
 
+    @Test("a lost default file is created again, but only under the other voters' lease")
+    func lostDefault() {
+        var start: Start = Start(keeping: [0, 1, 2])
+        start.decision = WitnessGuard(isRequired: true, isNewNode: false, isDefault: true)
+        (start.decision.isRecorded, start.decision.hasTimedOut) = (true, true)
+        start.cluster.members[1].core.awaitsWitness = false
+        start.run(reading: .missing)
+        #expect(start.decision.isWaiting && start.decision.replacement(adding: start.list) == nil)
+        start.cluster.members[2].core.awaitsWitness = false
+        start.run(reading: .missing)
+        #expect(start.decision.replacement(adding: start.list) == start.list)
+    }
+
+    @Test("a default file that was never written does not delay a node that has data")
+    func firstDefault() {
+        var start: Start = Start(keeping: [0, 1, 2])
+        start.decision = WitnessGuard(isRequired: true, isNewNode: false, isDefault: true)
+        start.run(reading: .missing)
+        #expect(start.decision.replacement(adding: start.list) == start.list)
+    }
+
     @Test("a missing file that was never written delays only a node that has data")
     func firstUse() {
         for isNew in [true, false] {

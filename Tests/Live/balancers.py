@@ -27,6 +27,18 @@ def filled(name, nodes, port, certificate):
     return text
 
 
+def with_full_node(name, text, address, authority=None):
+    """Enables the lines for a site's full node, which has TLS if it has an authority."""
+    if name == "nginx.conf" and authority:
+        text = re.sub(r"(?m)^( *)#tls ", r"\1", text)
+    else:
+        text = re.sub(r"# (server .*10\.1\.0\.1)", r"\1", text)
+    if not authority:
+        text = re.sub(r" ssl verify .*", "", text)
+    return (text.replace("10.1.0.1:8100", address).replace("n1.example.com", "localhost")
+            .replace("/etc/ssl/certs/ca-certificates.crt", str(authority)))
+
+
 def started(name, text, folder):
     """The balancer's process, in the foreground."""
     if name == "haproxy.cfg":
@@ -34,6 +46,7 @@ def started(name, text, folder):
         return subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", folder / name])
     (folder / name).write_text(
         f"daemon off;\npid {folder}/nginx.pid;\nevents {{}}\nhttp {{\naccess_log off;\n"
+        + "client_body_buffer_size 1m;\n"  # A worker cannot write below pytest's folder.
         + "".join(f"{kind}_temp_path {folder}/{kind};\n" for kind in (
             "client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         + text + "}\n")

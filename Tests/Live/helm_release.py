@@ -2,8 +2,10 @@
 
 import contextlib
 import http.client
+import itertools
 import json
 import os
+import re
 import signal
 import ssl
 import threading
@@ -40,6 +42,8 @@ class Release:
                            "--scopes check,link,suppress,resubscribe,export", "quell-0").strip()
         self.tls = ssl.create_default_context(cafile=kube.folder / "ca.crt")
         self.wait_until_served()
+        self.wait_until_served("quell-voters")
+        self.links = itertools.cycle(self.make_links(500))
 
     def upgrade(self, flags):
         """Runs `helm upgrade` with the values of the installation, and returns the notes."""
@@ -70,6 +74,27 @@ class Release:
         got = self.post("/v1/suppressions", {"stream": "marketing", "address": reader}, "quell")
         return got if isinstance(got, str) else "stored"
 
+    def make_links(self, count):
+        """The paths of so many new recipients' unsubscribe links."""
+        readers = [address() for _ in range(count)]
+        got = self.post("/v1/links", {"stream": "marketing", "addresses": readers}, "quell-voters")
+        links = set(re.findall(r"/u/[\w.-]+", json.dumps(got)))
+        assert len(links) == count, got
+        return links
+
+    def click(self):
+        """`stored`, or what went wrong, for one click through `quell-optouts` without a retry."""
+        connection = http.client.HTTPSConnection(
+            "quell-optouts", context=self.tls, timeout=PATIENCE_SECONDS)
+        with contextlib.closing(connection):
+            try:
+                answer = exchange(connection, "POST", next(self.links),
+                                  "List-Unsubscribe=One-Click",
+                                  {"Content-Type": "application/x-www-form-urlencoded"})
+            except (OSError, http.client.HTTPException) as error:
+                return repr(error)
+        return "stored" if answer.status == 200 else repr(answer)
+
     def wait_until_served(self, service="quell"):
         """Waits until kube-proxy lists only pods that know the key and have a lease.
 
@@ -85,6 +110,16 @@ class Release:
                        and pod.is_ready, f"a new, ready {name}")
 
     def lose(self, name, with_volume=False):
+        """Kills a pod as `kill` does, and waits until checks work again."""
+        self.kill(name, with_volume)
+        self.wait_until_served()
+        self.wait_for_clicks()
+
+    def wait_for_clicks(self):
+        """Waits until kube-proxy lists only pods that store opt-outs."""
+        eventually(lambda: all(self.click() == "stored" for _ in range(10)), "clicks", every=1)
+
+    def kill(self, name, with_volume=False):
         """Kills a pod. It returns with an empty volume, or else stays pending."""
         kube, old = self.kube, self.kube.pods[name]
         if with_volume:
@@ -94,20 +129,21 @@ class Release:
         os.kill(old.pid(), signal.SIGKILL)
         kube.ok(f"kubectl delete pod {name}")
         eventually(lambda: kube.pods[name] is not old, f"a new {name}")
-        self.wait_until_served()
 
     @contextlib.contextmanager
-    def no_request_fails(self, what):
-        """Sends an opt-out and a check through the Service `quell` twice a second meanwhile."""
+    def no_request_fails(self, what, only_clicks=False):
+        """Sends a click, and an opt-out and a check through `quell`, twice a second meanwhile."""
         done, requests = threading.Event(), []
+        kinds = [self.click] if only_clicks else [
+            self.click, lambda: self.opt_out(address()), lambda: self.check(address())]
 
         def timed(request):
-            return round(time.monotonic() - self.kube.began), request(address())
+            return round(time.monotonic() - self.kube.began), request()
 
         def send():
             while not done.wait(0.5):
-                requests.extend(pool.submit(timed, one) for one in (self.opt_out, self.check))
-        with ThreadPoolExecutor(4 * PATIENCE_SECONDS) as pool:
+                requests.extend(pool.submit(timed, one) for one in kinds)
+        with ThreadPoolExecutor(6 * PATIENCE_SECONDS) as pool:
             sender = threading.Thread(target=send, daemon=True)
             sender.start()
             try:

@@ -137,13 +137,12 @@ class Pod(threading.Thread):
         self.process = process = self.launch(container)
         threading.Thread(target=self.terminate, args=(container, process), daemon=True).start()
         startup, readiness = container.get("startupProbe"), container.get("readinessProbe")
-        began, results = time.monotonic(), []
+        results = []
         self.report("Running", not readiness)
         while process.poll() is None:
             if startup and self.passes(container, startup):
                 startup = None
-            if readiness and not startup and (
-                    time.monotonic() - began >= readiness.get("initialDelaySeconds", 0)):
+            if readiness and not startup:
                 results.append(self.passes(container, readiness))
                 count = readiness["failureThreshold" if self.is_ready else "successThreshold"]
                 if results[-count:] == [not self.is_ready] * count:
@@ -154,7 +153,17 @@ class Pod(threading.Thread):
         return process.returncode
 
     def passes(self, container, probe):
-        """Runs an HTTP probe, and keeps the response's text in `probed`."""
+        """Runs a probe, and keeps its output in `probed`."""
+        if "exec" in probe:
+            # Killing nsenter instead would leave a zombie that keeps the container from exiting.
+            command = ["timeout", probe["timeoutSeconds"], *probe["exec"]["command"]]
+            try:
+                done = subprocess.run(self.inside(command), env=self.env, capture_output=True,
+                                      text=True, check=False)
+            except (OSError, ValueError):
+                return False
+            self.probed = done.stdout
+            return done.returncode == 0
         asked = probe["httpGet"]
         port = {one["name"]: one["containerPort"] for one in container["ports"]}[asked["port"]]
         try:
@@ -164,6 +173,11 @@ class Pod(threading.Thread):
             return False
         self.probed = answer.text
         return answer.status == 200
+
+    def inside(self, command):
+        """The command as `kubectl exec` runs it."""
+        return list(map(str, ["nsenter", "-n", "-m", "-p", "-t", self.pid(),
+                              *self.as_user(command)]))
 
     def is_running(self):
         """Whether the container runs."""
@@ -185,8 +199,7 @@ class Pod(threading.Thread):
         if hook := container.get("lifecycle", {}).get("preStop"):
             with regardless:
                 self.hook_code = self.kube.start(
-                    self.name, "nsenter", "-n", "-m", "-p", "-t", self.pid(),
-                    *self.as_user(hook["exec"]["command"]), env=self.env
+                    self.name, *self.inside(hook["exec"]["command"]), env=self.env
                 ).wait(end - time.monotonic())
         with regardless:
             os.kill(self.pid(), signal.SIGTERM)

@@ -34,6 +34,7 @@ class Named:
             self.folder / "keys" / "cluster.key", "--bootstrap", "--voters", ",".join(self.places),
             "--join", ",".join(others), "--base-port", str(self.base), "--listen",
             "0.0.0.0" if everywhere else self.places[name], "--advertise", f"{name}.test",
+            "--public-url", f"http://{name}.test:{self.base}",
             "--worker-threads", "1", *(["--insecure-listen"] if everywhere else []))
 
     def run(self, name, *flags, env=None):

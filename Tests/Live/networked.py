@@ -76,6 +76,8 @@ class Networked(Cluster):
         command = replaced(node.command, "--join", ",".join(joined))
         if not host.startswith("127."):
             command = replaced(command, "--listen", host) + ["--insecure-listen"]
+            if "--public-url" not in self.flags:
+                command = replaced(command, "--public-url", f"http://{node.http}")
             if "--site-listen" in command:
                 command = replaced(command, "--site-listen", host)
         node.command = command

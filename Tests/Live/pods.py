@@ -68,7 +68,9 @@ class Pods:
                 self.files[name] = {key: text.encode() for key, text in content.items()}
         service = only(self.parts, "StatefulSet")["spec"]["serviceName"]
         (self.folder / "hosts").write_text("127.0.0.1 localhost\n" + "".join(
-            f"{host} {name}.{service}\n" for name, host in self.hosts.items()))
+            f"{host} {name}.{service}\n" for name, host in self.hosts.items()) + "".join(
+            f"{self.hosts[f'quell-{at}']} quell-ready.default.svc.cluster.local.\n"
+            for at in range(3)))
 
     def spec(self, name: str) -> Manifest:
         """A pod's specification."""
@@ -131,7 +133,13 @@ class Pods:
         """`ready` if the probe passes, or else the answer; `path` asks the same port for more."""
         assert self.running[name].poll() is None, self.log(name)
         container = self.spec(name)["containers"][0]
-        asked = container[kind]["httpGet"]
+        if not path and "exec" in container[kind]:
+            done = subprocess.run(
+                ["nsenter", "-n", "-m", "-t", str(self.running[name].pid),
+                 *container[kind]["exec"]["command"]], env={"PATH": "/usr/bin:/bin"},
+                capture_output=True, text=True, timeout=DEADLINE, check=False)
+            return done.stdout if done.returncode else "ready"
+        asked = container["livenessProbe" if path else kind]["httpGet"]
         port = {one["name"]: one["containerPort"] for one in container["ports"]}[asked["port"]]
         try:
             answer = call(f"{self.hosts[name]}:{port}", "GET", path or asked["path"])

@@ -187,4 +187,4 @@ def test_both_health_checks_are_asked():
     asked = {name: re.findall(r"uri (\S+)", lines)
              for name, lines in re.findall(r"(?m)^backend (\w+)\n((?:.+\n)*)", text)}
     assert asked == {"optouts": ["/readyz?for=unsubscribe"], "checks": ["/readyz"],
-                     "functions": ["/readyz", "/readyz?for=unsubscribe"]}
+                     "functions": ["/readyz", "/readyz?for=unsubscribe"], "full_node": []}

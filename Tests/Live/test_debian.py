@@ -58,7 +58,7 @@ def test_the_tarball_as_a_normal_user(machines, figure):
         adduser --quiet --disabled-password --gecos '' ada
         su ada -c '
             cd /srv/tarball; tar -xzf quell.tar.gz; export PATH=$(echo $PWD/quell-*/bin):$PATH
-            quell init >said
+            quell init --public-url http://127.0.0.1:8100 >said
             $(tail -n 1 said | cut -d : -f 2) >log 2>&1 & echo $! >/srv/tarball/pid'
         """)
     admin = "QUELL_ADMIN_URL=127.0.0.1:8101 QUELL_ADMIN_KEY=@keys/admin.key"

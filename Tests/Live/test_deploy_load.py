@@ -144,8 +144,8 @@ def unsubscribe_turn(cluster, versions, _):
 
 
 def deployed(cluster, folder):
-    """`fn deploy`; its answer."""
-    return json.loads(fn(cluster, "deploy", folder, "--json"))
+    """`fn deploy` of a version that decides differently on purpose; its answer."""
+    return json.loads(fn(cluster, "deploy", folder, "--no-compare", "--json"))
 
 
 def rollback(cluster, name):
@@ -159,6 +159,7 @@ def test_deploys_under_wrk(nodes, fresh, full, load, tmp_path, figure):
     turns, cluster = 20 if full else 2, fresh(nodes=nodes)
     check = Versions("check", tmp_path, "Sources/Check.swift", ALL)
     page = Versions("unsubscribe", tmp_path, "Sources/Words.swift", '"Unsubscribe"')
+    deployed(cluster, check.folder)  # A rule is rolled back only to an earlier version.
     readers = [address() for _ in range(ASKED)]
     loads = load(cluster)
     millis, backs = {"check": [], "unsubscribe": []}, []

@@ -173,7 +173,7 @@ def pending_restart(site):
 
 def expiring_key(site):
     viewer = site.run([1], "key", "add", "soon", "--tenant", "acme", "--scopes", "view",
-                      "--expires", "2d").stdout.strip()
+                      "--no-tenant-only", "--expires", "2d").stdout.strip()
     finding = yield "API key soon of acme expires"
     status = call(f"127.0.0.1:{site.port(1, 1)}", "GET", "/v1/status",
                   headers={"Authorization": f"Bearer {viewer}"})
@@ -359,7 +359,7 @@ def test_an_edge_machine_needs_only_a_view_key(site):
     site.recovers()
     view, staff = (
         site.run([1], "key", "add", *words, "--tenant", "acme", "--scopes", "view").stdout.strip()
-        for words in (["edge"], ["staff", "--tenant-only"]))
+        for words in (["edge", "--no-tenant-only"], ["staff"]))
 
     def doctor(n, key, *flags):
         return quell("doctor", *flags, env={

@@ -6,9 +6,11 @@ with 503. Only one of them can keep an opt-out, and the balancer must find it ev
 
 import contextlib
 import csv
-import re
+import select
 import signal
 import socket
+import ssl
+import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -17,8 +19,9 @@ from typing import Any
 
 import pytest
 
-from balancers import filled, started
-from cluster import DEADLINE, Cluster, address, call, eventually
+from balancers import filled, started, with_full_node
+from certificates import Authority
+from cluster import DEADLINE, Cluster, address, call, eventually, split
 from edge.cells import CLIENTS_PER_NODE, each, wait_at_most
 from edge.entrances import ENTRANCES
 from edge.functions import Functions
@@ -44,16 +47,17 @@ def has_checked_all(stats_port: int) -> bool:
 
 
 @contextlib.contextmanager
-def balancer(name: str, nodes: list[Any], folder: Path) -> Iterator[SimpleNamespace]:
+def balancer(name: str, nodes: list[Any], folder: Path,
+             edit: Callable[[str], str] = str) -> Iterator[SimpleNamespace]:
     """Runs a shipped configuration without TLS. The result takes the place of a node.
 
     A fourth node becomes the full node behind a site.
     """
     port = free_block()
     folder.mkdir()
-    text = filled(name, nodes[:3], port, None)
+    text = edit(filled(name, nodes[:3], port, None))
     for full in nodes[3:]:
-        text = re.sub(r"# (server .*)10\.1\.0\.1:8100", rf"\g<1>{full.http}", text)
+        text = with_full_node(name, text, full.http)
     process = started(
         name, text.replace("global\n", f"global\nstats socket 127.0.0.1:{port + 1}\n"), folder)
     front = SimpleNamespace(http=f"127.0.0.1:{port}")
@@ -143,3 +147,90 @@ def test_a_full_node_serves_what_a_site_cannot(tmp_path: Path, name: str) -> Non
         front = stack.enter_context(balancer(name, nodes, tmp_path / "balancer"))
         for path in ["/u/m/token", "/f/webhook"] * 12:
             assert call(front.http, "POST", path, "").status == 200
+
+
+class Serving(Pretender):
+    """A healthy node whose other responses have the status that `status(path)` returns."""
+
+    def __init__(self, status: Callable[[str], str], context: ssl.SSLContext | None = None):
+        self.context = context
+        super().__init__(lambda asked: Last(reply(
+            b"", "200 OK" if "readyz" in asked.path else status(asked.path),
+            "Connection: close\r\n")))
+        self.http = self.url.removeprefix("http://")
+
+    def get_request(self) -> tuple[socket.socket, Any]:
+        link, peer = super().get_request()
+        if self.context:
+            link = self.context.wrap_socket(link, server_side=True, do_handshake_on_connect=False)
+        return link, peer
+
+    def count(self, word: str) -> int:
+        return sum(word in asked.path for asked in self.asked)
+
+
+@pytest.mark.parametrize("name", BALANCERS)
+@pytest.mark.parametrize("certified", [None, "localhost", "other.example"])
+def test_a_site_keeps_what_it_can_serve(tmp_path: Path, name: str, certified: str | None) -> None:
+    """The rest reaches the full node, whatever its size, unless the certificate is wrong."""
+    authority, context = Authority(tmp_path), None
+    if certified:
+        issued = authority.issue("full", certified)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(issued.cert, issued.key)
+    with contextlib.ExitStack() as stack:
+        site = [stack.enter_context(Serving(lambda path: "503 No" if "far" in path else "200 OK"))
+                for _ in range(3)]
+        full = stack.enter_context(Serving(lambda _: "200 OK", context))
+        front = stack.enter_context(balancer(
+            name, site, tmp_path / "balancer",
+            lambda text: with_full_node(name, text, full.http, certified and authority.file)))
+        for path in ["/u/near", "/f/near/"] * 50:
+            assert call(front.http, "POST", path, "").status == 200
+        assert full.count("near") == 0 and all(node.count("near") for node in site)
+        requests = [("/u/far", "a=1"), ("/f/far/", "[]"), ("/f/far/", "x" * 100_000)] * 6
+        served = [body.encode() for path, body in requests
+                  if call(front.http, "POST", path, body).status == 200]
+        assert len(served) == (0 if certified == "other.example" else len(requests))
+        assert [asked.body for asked in full.asked if "far" in asked.path] == served
+
+
+def with_small_limits(text: str) -> str:
+    """Gives HAProxy nginx's limits, with the same share of its connections."""
+    for old, new in (("gt 1000", "gt 64"), ("gt 3000", "gt 160"), ("gt 4000", "gt 192"),
+                     ("maxconn 8000", "maxconn 384")):
+        assert (old in text) == ("frontend" in text)
+        text = text.replace(old, new)
+    return text
+
+
+@pytest.mark.parametrize("name", BALANCERS)
+def test_slow_functions_leave_room_for_the_rest(tmp_path: Path, name: str) -> None:
+    """A call counts until a node has answered it, although its caller has left."""
+    held, released = set(), threading.Event()
+
+    def status(path: str) -> str:
+        if "slow" in path:
+            held.add(path)
+            released.wait(DEADLINE)
+        return "200 OK"
+
+    def is_admitted(path: str) -> bool:
+        with socket.create_connection(split(front.http), DEADLINE) as link:
+            link.sendall(f"POST {path} HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n".encode())
+            eventually(lambda: path in held or select.select([link], [], [], 0)[0], path,
+                       every=0.001)
+            assert path in held or link.recv(12) == b"HTTP/1.1 429"
+        return path in held
+
+    with Serving(status) as node, contextlib.ExitStack() as stack:
+        front = stack.enter_context(
+            balancer(name, [node] * 3, tmp_path / "balancer", with_small_limits))
+        stack.callback(released.set)
+        admitted = [sum(is_admitted(f"{function}/slow{at}") for at in range(150))
+                    for function in ("/f/a", "/f/b", "/f/c", "/hooks/d")]
+        assert admitted == [64, 64, 32, 32]
+        for path in ("/u/token", "/v1/check", "/readyz"):
+            assert call(front.http, "GET", path).status == 200
+        released.set()
+        eventually(lambda: call(front.http, "GET", "/f/a/").status == 200, "room for a call")

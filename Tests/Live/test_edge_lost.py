@@ -65,7 +65,7 @@ def test_an_edge_machine_is_lost(fresh, tmp_path):
     replica = joiner(three, "e1", "z4", node.entry["peer"], flags=[("--cluster-key", old_file)])
     linked(*three.nodes, replica)
     site, unknown, view = (
-        verb(node, "key", "add", name, "--tenant", "demo", "--scopes", scope)
+        verb(node, "key", "add", name, "--tenant", "demo", "--scopes", scope, "--no-tenant-only")
         for name, scope in (("site", "check"), ("unknown", "check"), ("doctor", "view")))
     for edge in replica, cache:
         eventually(lambda edge=edge: "there is no backup" in str(doctor(edge, view)), "findings")

@@ -5,9 +5,9 @@ import shutil
 
 import pytest
 
-from api import FORM, Api, visit
-from cluster import address, eventually, outlast, quell, replaced
-from dark import admin, put_back, snapshot, why_unready
+from api import Api
+from cluster import address, eventually, outlast
+from dark import put_back, snapshot, why_unready
 from edge import entrances
 from edge.functions import Functions, forbidden
 from edge.home import Home
@@ -153,27 +153,3 @@ def test_consents_wait_while_a_voter_is_readmitted(sites):
         eventually(lambda: voter.role() == "voter", "the readmission")
     assert DONE in {reply.outcome for reply in replies}
     assert not [reply for reply in replies if "out of contact" in reply.text]
-
-
-def test_a_replica_reports_the_outbox_of_its_time_as_a_cache_node(fresh):
-    cluster = fresh(caches=2)
-    (former, other), who = cluster.caches, address()
-    token = Api(cluster.node).token(who)
-    cluster.node.stop()
-    assert visit(former, "POST", token, "List-Unsubscribe=One-Click", FORM).status == 503
-    former.stop()
-    other.stop()
-    cluster.node.run()
-    former.run(command=replaced(former.command, "--storage-mode", "all"))
-    file = former.data / "outbox.mdb"
-
-    def doctor():
-        return quell("doctor", env=admin(former, cluster.admin_key) | {
-            "QUELL_URL": f"http://{former.http}", "QUELL_API_KEY": cluster.api_key}).stdout
-    assert str(file) in former.log.read_text()
-    eventually(lambda: str(file) in doctor(), "the finding", every=0.5)
-
-    shutil.move(file, other.data)
-    other.run()
-    eventually(lambda: Api(cluster.node).decision(who) == "deny", "the opt-out")
-    eventually(lambda: str(file) not in doctor(), "the end of the finding", every=0.5)

@@ -30,7 +30,7 @@ def deploy(sites, artifact):
     """Runs `quell fn deploy` at the first voter."""
     file = sites.dir.parent / "rule.qfn"
     file.write_bytes(artifact)
-    done = sites.cli(sites.node, "fn", "deploy", file)
+    done = sites.cli(sites.node, "fn", "deploy", file, "--no-compare")
     assert done.returncode == 0, done
 
 

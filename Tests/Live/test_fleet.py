@@ -176,6 +176,6 @@ def test_one_command_names_the_dead_and_the_failing(fleet, figure):
     named = [node.name for node in fleet.caches if node.name in str(notes)]
     figure(f"doctor names {len(named)} of {len(rest)} dead or failing cache nodes")
     assert named == sorted(wanted)
-    for words in ("status", "logs", "rollback"):
+    for words in ("status", "logs", "rm"):
         said = fleet.run("fn", words, "check")
         assert said.returncode == 0 and all(node.name in said.stderr for node in dead), said

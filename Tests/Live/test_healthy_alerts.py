@@ -18,7 +18,7 @@ from prometheus import prometheus
 MACHINE = "Quell(.*Slow|.*Late|DiskFills|BackupOld|Budget.*|Node(Accused|DoubtsItself|Flaps))"
 # Further routine work, in the full form.
 CHORES = [("repair", "--deep"), ("export",), ("link-key", "add"), ("tenant", "add", "second"),
-          ("fn", "deploy", "--shipped", "cap"), ("fn", "rollback", "check")]
+          ("fn", "deploy", "--shipped", "cap"), ("fn", "rm", "cap")]
 
 
 @contextlib.contextmanager

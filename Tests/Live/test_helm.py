@@ -71,6 +71,18 @@ def test_only_voters_listen_for_sites() -> None:
     assert [rule["from"] for rule in rules if rule["ports"][0]["port"] == 8109] == [peers]
 
 
+@pytest.mark.parametrize("flags, values, bootstraps", [
+    ((), {}, True), (("--is-upgrade",), {}, False), (("--is-upgrade",), {"bootstrap": True}, False),
+    (("--is-upgrade",), {"bootstrapInUpgrade": True}, True),
+    ((), {"bootstrap": False}, False), ((), {"restore": True}, False)])
+def test_only_an_installation_bootstraps(
+        flags: tuple[str, ...], values: Manifest, bootstraps: bool) -> None:
+    done = helm("template", "quell", *flags, "--show-only", "templates/voters.yaml",
+                values=USUAL | values)
+    assert done.returncode == 0, done
+    assert ("QUELL_BOOTSTRAP" in done.stdout) == ("admin.key" in done.stdout) == bootstraps
+
+
 def test_the_job_passes_unrelated_only_on_request() -> None:
     for values, flag in (({}, ""), ({"settingsUnrelated": True}, " --unrelated")):
         container, = only(render(USUAL | values), "Job")["spec"]["template"]["spec"]["containers"]
@@ -104,9 +116,9 @@ def test_stop_wait_and_ready_delay(voters: Manifest, wait: int, delay: int) -> N
         pod = only(parts, kind)["spec"]["template"]["spec"]
         container = pod["containers"][0]
         limit = re.search(r">= (\d+)", container["lifecycle"]["preStop"]["exec"]["command"][-1])
-        assert (int(limit[1]) if limit else 0,
-                container["readinessProbe"].get("initialDelaySeconds", 0)) == expected
-        assert pod["terminationGracePeriodSeconds"] == 25 + expected[0]
+        delayed = re.search(r">= (\d+)", str(container["readinessProbe"]))
+        assert tuple(int(found[1]) if found else 0 for found in (limit, delayed)) == expected
+        assert pod["terminationGracePeriodSeconds"] == 145 + expected[0]
         for probe in ("startupProbe", "livenessProbe"):
             assert container[probe]["terminationGracePeriodSeconds"] == 25, "a hung node waits"
 
@@ -123,7 +135,8 @@ def test_applications_get_the_voters() -> None:
     (service,) = (part["spec"] for part in parts
                   if (part["kind"], part["metadata"]["name"]) == ("Service", "quell-voters"))
     assert service["selector"] == only(parts, "StatefulSet")["spec"]["selector"]["matchLabels"]
-    assert "publishNotReadyAddresses" not in service
+    assert [part["metadata"]["name"] for part in parts
+            if "publishNotReadyAddresses" in part.get("spec", {})] == ["quell-nodes"]
     pem = base64.b64decode(only(parts, "Secret")["data"]["tls.crt"]).decode()
     assert b"quell-voters.default.svc" in ssl.PEM_cert_to_DER_cert(pem)
 
@@ -222,9 +235,11 @@ def pods(networks, tmp_path: Path) -> Iterator[Pods]:
 
 
 def ready(pods: Pods, *names: str) -> None:
-    """Waits for the readiness probes."""
+    """Waits until the nodes may return `allow`, the voters vote, and the readiness probes pass."""
     for name in names:
-        eventually(lambda name=name: pods.probe(name) == "ready", f"{name} is ready", every=0.1)
+        for path in ("/readyz?for=voter" if name in VOTERS else "/readyz", ""):
+            eventually(lambda name=name, path=path: pods.probe(name, path=path) == "ready",
+                       f"{name} is ready", every=0.1)
 
 
 def ok(pods: Pods, *words: object) -> str:
@@ -262,7 +277,8 @@ def run_forwarder(pods: Pods) -> None:
 
 def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     """The procedures of Docs/operating/docker-kubernetes.md, one after the other."""
-    values = {**USUAL, "preStopSeconds": 0, "config": {"worker_threads": 1}}
+    values = {**USUAL, "preStopSeconds": 0, "config": {"worker_threads": 1},
+              "voters": {"readyDelaySeconds": 0}}
     pods.install(values)
     assert "annotations" not in only(pods.parts, "Job")["metadata"], "a hook would never run"
     for name in pods.KINDS:
@@ -284,6 +300,7 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     assert pods.pre_stop("quell-0").wait(timeout=DEADLINE) == 0
     for path in ("/readyz?for=unsubscribe", "/readyz", "/readyz?for=voter"):
         eventually(lambda path=path: "stopping" in pods.probe("quell-0", path=path), path)
+    assert pods.probe("quell-0") == "ready", "a slow load balancer may still send it clicks"
     done = pods.forwarded("quell-0", "quell", "suppress", "bo@example.com", "--stream", "marketing")
     assert done.returncode == 0 and pods.probe("quell-0", "livenessProbe") == "ready", done
 
@@ -343,6 +360,12 @@ def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     assert verdict(pods, "quell-2", "ada@example.com") == "deny"
     # The change of voters may still be completing, and a node needs a lease from the new ones.
     eventually(lambda: verdict(pods, "quell-2", "grace@example.com") == "allow", "a lease")
+
+    # A voter without a majority is ready, so that it still gets clicks.
+    pods.close()
+    pods.start("quell-2")
+    eventually(lambda: pods.probe("quell-2") == "ready", "ready for opt-outs", every=0.1)
+    assert "no lease" in pods.probe("quell-2", path="/readyz")
 
     # A pod with damaged data stays alive for `kubectl exec`.
     assert pods.stop("quell-2") == 0

@@ -17,6 +17,8 @@ MANUAL = (ROOT / "Docs" / "operating" / "docker-kubernetes.md").read_text()
 VOTERS = [f"quell-{n}" for n in range(5)]
 ENDLESS = "voters.stopWaitSeconds=86400"
 """With this limit, a voter that waits without need fails the test."""
+CUT = ("nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; };"
+       "add rule ip cut in th dport 8103 drop; add rule ip cut in th sport 8103 drop'")
 VALUES = {
     "publicUrl": "https://unsubscribe.example.com", "priorityClassName": "mail",
     "podLabels": {"team": "mail"}, "extraEnv": [{"name": "TZ", "value": "UTC"}],
@@ -84,7 +86,9 @@ def test_install_upgrade_shrink_and_grow(kube):
     assert listed("pods")["quell-0"]["spec"]["priority"] == 1000
     assert "QuellChecksUnknown" in json.dumps(listed("prometheusrules"))
     certificate = listed("secrets")["quell-internal-tls"]["data"]
-    ok(f"helm upgrade {chart} --set bootstrap=false")
+    assert "QUELL_BOOTSTRAP" in json.dumps(listed("statefulsets")["quell"]["spec"])
+    ok(f"helm upgrade {chart}")
+    assert "QUELL_BOOTSTRAP" not in json.dumps(listed("statefulsets")["quell"]["spec"])
     assert listed("secrets")["quell-internal-tls"]["data"] == certificate
 
     for more, missing in (("", "quell-3 quell-4"), (",voters.removed={quell-4}", "quell-3")):
@@ -120,7 +124,7 @@ def test_healthy_updates_with_a_dns_cache(kube):
     kube.cache_dns(30)
     with release.no_request_fails("helm upgrade"):
         old = kube.pods
-        release.upgrade(f"--set bootstrap=false,{ENDLESS}")
+        release.upgrade(f"--set {ENDLESS}")
         release.wait_until_replaced(old, VOTERS[:3])
     with release.no_request_fails("two voters deleted together"):
         old = kube.pods
@@ -157,7 +161,7 @@ def test_update_while_a_voter_is_down(kube):
 def test_five_voters(kube):
     """Growing as the guide says, an update within Helm's default timeout, and two voters down."""
     release, old = Release(kube), kube.pods
-    five = f"--set voters.count=5,bootstrap=false,{ENDLESS}"
+    five = f"--set voters.count=5,{ENDLESS}"
     release.upgrade(five)
     eventually(lambda: kube.shell("quell voters add quell-3 quell-4", "quell-0").returncode == 0,
                "five voters", every=2)
@@ -200,16 +204,43 @@ def test_services(kube):
     assert unknowns() == 0
     cache = next(pod for name, pod in kube.pods.items() if "-caches-" in name
                  and kube.ok("ss -Htn state established sport = :8100", name))
-    kube.ok("nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; };"
-            "add rule ip cut in th dport 8103 drop; add rule ip cut in th sport 8103 drop'",
-            cache.name)
+    kube.ok(CUT, cache.name)
     eventually(lambda: not cache.is_ready, "the cache pod leaves the Service")
     release.wait_until_served()
     unknowns()
     assert unknowns() == 0
 
+    # A voter that is cut off can store opt-outs, but must leave while others answer checks.
+    kube.ok(CUT, "quell-1")
+    eventually(lambda: not kube.pods["quell-1"].is_ready, "the voter leaves the Services")
+    every_route_works()
+    release.wait_until_served()
+    with release.no_request_fails("one voter cut off"):
+        outlast(10)
+    assert not kube.pods["quell-1"].is_ready
+
     release.lose("quell-1")
     every_route_works()
+
+
+@on_kubernetes
+def test_clicks_without_a_majority(kube):
+    """The last voter stays in `quell-optouts`, also after a restart and while others return."""
+    release = Release(kube)
+    release.kill("quell-0")
+    release.kill("quell-1")
+    release.wait_for_clicks()
+    with release.no_request_fails("two voters down", only_clicks=True):
+        eventually(lambda: "lease" in kube.pods["quell-2"].probed, "the lease expires")
+        outlast(10)
+    old = kube.pods
+    kube.ok("kubectl delete pod quell-2")
+    release.wait_until_replaced(old, ["quell-2"])
+    release.wait_for_clicks()
+    with release.no_request_fails("the majority returns", only_clicks=True):
+        kube.held.clear()
+        release.wait_until_served()
+        outlast(10)
 
 
 @pytest.mark.skipif(not RELEASED.exists(), reason="needs 0.9.0; run `make release-check`")
@@ -220,7 +251,7 @@ def test_upgrade_from_0_9_0_stop_and_start(kube):
     kube.add_image("0.9.0", RELEASED)
     release, reader = Release(kube, f"old/{CHART}"), address()
     assert release.opt_out(reader) == "stored"
-    upgrade = f"helm upgrade quell {CHART} --reuse-values --set bootstrap=false,{ENDLESS}"
+    upgrade = f"helm upgrade quell {CHART} --reuse-values --set {ENDLESS}"
 
     # The new chart with the old image first, so that the next update runs the hook on that image.
     for more, version in (",image.tag=0.9.0,voters.readyDelaySeconds=0", "0.9.0"), (

@@ -98,7 +98,7 @@ def test_a_block_list_through_many_updates(fresh, tmp_path):
         (folder / "lists" / "addresses.csv").write_text(f"email\n{fixed}{MARKERS[version]}\n")
         traffic.versions = traffic.versions | {version}
         started = time.monotonic()
-        done = deploy(cluster, folder)
+        done = deploy(cluster, folder, "--no-compare")
         seconds.append((time.monotonic() - started, done["millis"] / 1e3))
         digests.append(done["digest"])
         runs_everywhere(version)

@@ -49,6 +49,7 @@ import Token
             parent: nil,
             secret: .random(),
             clusterID: 1,
+            history: BackupHistory(beganMillis: 0),
             sketchKey: key,
             lock: RecoveryKey.random().lock,
             wholeMillis: 0,

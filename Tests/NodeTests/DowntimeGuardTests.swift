@@ -9,9 +9,9 @@ import Testing
 private let minute: UInt64 = 60_000
 private let start: UInt64 = 1_700_000_000_000
 
-private func watch(after: UInt64, holds: Bool = true, isAlone: Bool = false) -> DowntimeGuard {
+private func watch(after: UInt64, holds: Bool = true) -> DowntimeGuard {
     let last = LifeNote(wallMillis: start, wholeMillis: start - minute)
-    return DowntimeGuard(last: last, nowMillis: start + after, holds: holds, isAlone: isAlone)
+    return DowntimeGuard(last: last, nowMillis: start + after, holds: holds)
 }
 
 private func instant(_ seconds: UInt64) -> Instant {
@@ -25,20 +25,14 @@ private func instant(_ seconds: UInt64) -> Instant {
         #expect(watch(after: 11 * minute).wasOff)
         #expect(watch(after: 11 * minute).offMillis == 11 * minute)
         let last = LifeNote(wallMillis: start, wholeMillis: 0)
-        let early = DowntimeGuard(
-            last: last,
-            nowMillis: start - minute,
-            holds: true,
-            isAlone: false
-        )
+        let early = DowntimeGuard(last: last, nowMillis: start - minute, holds: true)
         #expect(early.wasOff && early.isHeld)
-        #expect(!DowntimeGuard(last: nil, nowMillis: start, holds: true, isAlone: false).wasOff)
+        #expect(!DowntimeGuard(last: nil, nowMillis: start, holds: true).wasOff)
     }
 
-    @Test("held only where it is configured and others vote, until that very absence is accepted")
+    @Test("held only where it is configured, until that very absence is accepted")
     func hold() {
         #expect(!watch(after: 11 * minute, holds: false).isHeld)
-        #expect(!watch(after: 11 * minute, isAlone: true).isHeld)
         var held = watch(after: 11 * minute)
         #expect(held.isHeld)
         var eras = Eras()
@@ -95,7 +89,7 @@ private func instant(_ seconds: UInt64) -> Instant {
                 )
                 guard let note else { continue }
                 let now = note.wallMillis + minute
-                return DowntimeGuard(last: note, nowMillis: now, holds: false, isAlone: false)
+                return DowntimeGuard(last: note, nowMillis: now, holds: false)
             }
             return life
         }

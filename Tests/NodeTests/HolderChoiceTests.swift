@@ -99,6 +99,18 @@ import Testing
         #expect(choice.improved(serving: 1, now: 0) == nil)
     }
 
+    @Test("a working connection stays open until its successor serves, or is needed again")
+    func opensFirst() {
+        var choice = HolderChoice(Array(all[..<3]))
+        for (address, node) in zip(all, voters([.zone, .far])) { choice.observe(node, at: address) }
+        #expect(choice.improved(serving: 2, now: 0)?.next == all[2])
+        #expect(choice.retired(serving: 1, isConnected: true) == nil && choice.retiring == all[1])
+        var failed = choice
+        #expect(failed.replaced([up(0), .down], now: second)?.next == all[1])
+        #expect(failed.retired(serving: 2, isConnected: true) == nil)
+        #expect(choice.retired(serving: 2, isConnected: true) == all[1])
+    }
+
     @Test("a move does not give up the only ready node")
     func keepsHealthyNode() {
         let nodes = voters([.zone, .far, .zone])

@@ -1,4 +1,4 @@
-// The verdict of `fn deploy --compare`, as a table of what was found and what follows.
+// The verdict of `fn deploy`'s comparison, as a table of what was found and what follows.
 
 import ArgumentParser
 import Testing
@@ -32,7 +32,7 @@ struct ComparisonVerdictTests {
             active5xx: Int64 = 0,
             node: String = "reporting",
             accept: String = "",
-            minCalls: Int64 = 5,
+            minCalls: Int64? = 5,
             guards: Bool = false,
             _ expected: String,
             saying phrase: String = " "
@@ -220,7 +220,7 @@ struct ComparisonVerdictTests {
             acting: 0,
             active5xx: 9,
             "inconclusive",
-            saying: "without --compare"
+            saying: "--no-compare"
         ),
         Row("two failing versions", page, active5xx: 100, "inconclusive", saying: "0 of 5"),
         Row(
@@ -250,6 +250,27 @@ struct ComparisonVerdictTests {
             accept: "nodes",
             "inconclusive",
             saying: "c1"
+        ),
+    ]
+
+    /// A deploy without `--compare` or `--min-calls`.
+    static let plain: [Row] = [
+        Row("no traffic", Inspection(isRule: true), calls: 0, acting: 0, minCalls: nil, "promoted"),
+        Row("a silent node", hook, node: "silent", minCalls: nil, "promoted"),
+        Row(
+            "a loss beside a lost node",
+            hook,
+            traffic: [less("loses_x", 1)],
+            node: "lost",
+            minCalls: nil,
+            "unhealthy loses_x"
+        ),
+        Row(
+            "a repeated timeout",
+            tables,
+            traffic: [Difference(kind: "timeout", direction: "other", count: 1)],
+            minCalls: nil,
+            "unhealthy timeout"
         ),
     ]
 
@@ -289,10 +310,18 @@ struct ComparisonVerdictTests {
         ),
     ]
 
-    @Test("warns of what --guard-tables would refuse, or cannot judge")
+    @Test("counts the stopped messages, and warns of what the table guard cannot judge")
     func remarks() {
         func said(_ traffic: [Difference], calls: Int64 = 100) -> String {
-            let row = Row("", Self.tables, traffic: traffic, calls: calls, acting: 15, "")
+            let row = Row(
+                "",
+                Self.tables,
+                traffic: traffic,
+                calls: calls,
+                acting: 15,
+                guards: true,
+                ""
+            )
             #expect(row.verdict.result(isLast: true)?.outcome == .promoted)
             return row.verdict.remarks.joined(separator: "\n")
         }
@@ -300,12 +329,14 @@ struct ComparisonVerdictTests {
             said([Self.less("postpone_to_allow", 2), Self.more("allow_to_deny", 1)])
                 == "the active version stopped 14 messages, and the new one 13"
         )
-        #expect(said([Self.less("deny_to_allow", 12)]).contains("allows 12 of the 15 messages"))
-        #expect(said([Self.less("deny_to_cap", 12)]).contains("--guard-tables cannot judge"))
+        #expect(said([Self.less("deny_to_cap", 12)]).contains("guard cannot judge"))
         #expect(said([], calls: 0).hasPrefix("warning: no call was compared"))
     }
 
-    @Test("follows from the findings and the evidence", arguments: differences + evidence + nights)
+    @Test(
+        "follows from the findings and the evidence",
+        arguments: differences + evidence + plain + nights
+    )
     func verdict(row: Row) throws {
         let result = try #require(row.verdict.result(isLast: true))
         let words: [String?] = [
@@ -347,6 +378,19 @@ struct ComparisonVerdictTests {
         #expect(outcome(before, (ShadowCounts(), 0), after) == .promoted)
     }
 
+    @Test("without required evidence, a few shown changes do not exceed the fifth")
+    func thinTraffic() {
+        for (changed, expected) in [(Int64(4), RolloutResult.Outcome.promoted), (5, .unhealthy)] {
+            var inspection = Self.hook
+            inspection.shown = ["adds_x"]
+            var verdict = ComparisonVerdict(inspection, acceptance: nil, minCalls: nil)
+            var counts = Self.counts([Self.more("adds_x", changed)])
+            counts.outcomes = 6
+            verdict.observe(counts, overtime: .seconds(1))
+            #expect(verdict.result(isLast: false)?.outcome == expected)
+        }
+    }
+
     @Test("ends early only if a node stays silent")
     func silence() {
         let silent = Self.counts(node: "silent")
@@ -359,7 +403,8 @@ struct ComparisonVerdictTests {
         arguments: [
             "--compare 5m --watch 5m", "--compare 5m --canary 5", "--compare 5m --region eu",
             "--compare 0s", "--watch 5m --min-calls 0", "--compare 5m --min-calls=-1",
-            "--accept form@1acd071cca60", "--compare 5m --accept form", "--guard-tables",
+            "--no-compare --accept form@1acd071cca60", "--accept form", "--no-compare --compare 5m",
+            "--no-compare --min-calls 1", "--shadow 5 --min-calls 1",
         ]
     )
     func options(line: String) throws {

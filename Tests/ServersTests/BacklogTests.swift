@@ -51,6 +51,13 @@ extension Backlog<String> {
         }
     }
 
+    @Test("a signed call waits in its own tenant's share of the connections")
+    func owners() {
+        let signed: Lane? = Lane.call(of: 100, claiming: 1).owner
+        #expect(signed != Lane.call(of: 100, claiming: 2).owner)
+        #expect(signed == Lane.call(of: 101, by: 1).owner)
+    }
+
     @Test("more connections, more functions and slower calls win no more time")
     func equalTime() {
         let backlog = Backlog<String>()

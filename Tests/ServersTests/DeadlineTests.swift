@@ -117,6 +117,23 @@ private let host = "Host: h\r\n"
         rig.close()
     }
 
+    @Test("drain serves the requests that wait in the kernel's queue of a full server")
+    func drainDeferred() throws {
+        let rig = try Rig {
+            $0.bounds.connections = 2
+            $0.bounds.closesIdleForOthers = true
+        }
+        for _ in 0..<2 { _ = try rig.client("GET /later HTTP/1.1\r\n\(host)\r\n") }
+        rig.until { rig.routes.waiting.count == 2 }
+        let queued = try (0..<2).map { _ in try rig.client("GET /1 HTTP/1.1\r\n\(host)\r\n") }
+        rig.pass(turns: 50)
+        #expect(rig.server.traffic.accepted == 2)
+        rig.server.drain()
+        rig.until { queued.allSatisfy(\.hasFinished) }
+        #expect(queued.map(\.statuses) == [["200"], ["200"]])
+        rig.close()
+    }
+
     @Test("an answer that is made when draining begins still leaves, and then the end")
     func drainBehindAnswer() throws {
         let rig = try Rig()

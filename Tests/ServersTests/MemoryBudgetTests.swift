@@ -1,5 +1,7 @@
 // Which large batches a process with a memory limit admits.
 
+import Foundation
+import Synchronization
 import Testing
 
 @testable import Servers
@@ -8,7 +10,7 @@ private let mebibyte = 1 << 20
 
 @Suite struct MemoryBudgetTests {
     private func budget(usedMiB: Int) -> MemoryBudget {
-        MemoryBudget(limitBytes: 512 * mebibyte) { usedMiB * mebibyte }
+        MemoryBudget(limitBytes: 512 * mebibyte, trim: {}, usedBytes: { usedMiB * mebibyte })
     }
 
     private func admit(
@@ -34,6 +36,25 @@ private let mebibyte = 1 << 20
             #expect(admit(5, for: 2, to: budget).count == 1)
             #expect(admit(20, ofMiB: 2, to: budget).count == 20)
         }
+    }
+
+    @Test("memory that a burst has freed is trimmed, and then counts as free")
+    func trims() {
+        let used = Atomic(150 * mebibyte)
+        let trimmed = DispatchSemaphore(value: 0)
+        let budget = MemoryBudget(
+            limitBytes: 512 * mebibyte,
+            trim: {
+                used.store(150 * mebibyte, ordering: .relaxed)
+                trimmed.signal()
+            },
+            usedBytes: { used.load(ordering: .relaxed) }
+        )
+        withExtendedLifetime(admit(16, to: budget)) {
+            used.store(480 * mebibyte, ordering: .relaxed)
+        }
+        #expect(trimmed.wait(timeout: .now() + 300) == .success)
+        #expect(admit(150, to: budget).count == 16)
     }
 
     @Test("a process that is at its limit still admits one batch")

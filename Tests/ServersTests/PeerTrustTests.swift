@@ -142,18 +142,18 @@ private func secret(_ byte: UInt8) -> PeerSecret {
         rig.close()
     }
 
-    @Test("strangers are bounded in number, and make room when they end")
+    @Test("strangers are bounded in number, and the oldest makes room for a node")
     func strangers() throws {
         let rig = try PeerRig()
         let a = try rig.node(1, adjust: { $0.strangers = 3 })
         let b = try rig.node(2)
         let crowd = try (0..<5).map { _ in try rig.stranger(at: a, []) }
-        rig.until { a.server?.counters.turnedAway == 2 }
+        rig.until { crowd.count { $0.0.hasEnded } == 2 }
         try rig.dial(b, a)
-        rig.until { a.server?.counters.turnedAway == 3 }
+        rig.until { a.link != nil && b.link != nil && crowd.count { $0.0.hasEnded } == 3 }
+        #expect(crowd.map(\.0.hasEnded) == [true, true, true, false, false])
         rig.wait(milliseconds: 6_000)
         #expect(crowd.allSatisfy { $0.0.hasEnded })
-        rig.wait(milliseconds: 6_000) { a.link != nil && b.link != nil }
         #expect(a.link != nil)
         // A link is no stranger any more: as many as before may come.
         let more = try (0..<3).map { _ in try rig.stranger(at: a, []) }

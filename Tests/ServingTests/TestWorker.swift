@@ -63,7 +63,7 @@ final class TestWorker: HTTPResponder {
         memory = Published(MarkMemory(filter: filter))
         let worker = WorkerContext(
             index: 0,
-            config: try Config(file: nil, environment: [:], flags: [:]),
+            config: try Config(file: nil, environment: [:], flags: [.publicURL: "https://u.test"]),
             metrics: LoopMetrics(),
             node: node,
             nodeMetrics: metrics,
@@ -163,9 +163,11 @@ final class TestWorker: HTTPResponder {
     func begin(_ exchange: Servers.Exchange, _ body: (inout HTTPAnswer) -> Void) -> Bool { true }
     func abort(_ exchange: Servers.Exchange) {}
     func resume(_ exchange: Servers.Exchange) {}
+    func hasCaller(_ exchange: Servers.Exchange) -> Bool { true }
     func spend(_ exchange: Servers.Exchange) -> Bool { true }
     func reserve(_ bytes: Int, for exchange: Servers.Exchange, of tenant: UInt64) -> Bool { true }
     func peer(of exchange: Servers.Exchange) -> PeerKey? { nil }
+    func requestID(of exchange: Servers.Exchange) -> String? { nil }
 }
 
 private func catalog(_ keys: [(ApiKey, KeyScopes)]) throws -> Catalog {

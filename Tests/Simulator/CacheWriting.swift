@@ -129,6 +129,22 @@ extension World {
         let fresh = shell.core?.request(write.id)
         let known = fresh ?? shell.disk.state.requests[write.id]
         let mark = shell.ownMark(key)
+        // Every click that a cache node sends must also pass from a site.
+        let site: SiteKey =
+            SiteKey(name: "s", id: 1, tenants: SiteTenants([key.person.tenant]), sealed: [])
+        let message: CacheMessage = .write(write, isAgain: isAgain)
+        let functions = Rollout(own: shell.disk.node, voters: VoterSet(generation: 0, slots: []))
+        if SiteRights(site, tenantID: { _ in nil }).judge(message, functions: functions)
+            != .pass(message)
+        {
+            ledger.fail("click: a site may not send \(write.id.low)")
+        }
+        var planner: WritePlanner = shell.planner(reading: [key])
+        if let core = shell.core,
+            !planner.hasRoom(forSite: write.drafts, core: core, isKnown: { _, _ in false })
+        {
+            ledger.fail("click: a site has no room for \(write.id.low)")
+        }
         let isUndone =
             known.map {
                 admission.needsRewrite(
@@ -136,7 +152,7 @@ extension World {
                     firstWrittenAs: $0.dots,
                     isCommitted: fresh == nil,
                     isResent: isAgain
-                ) { _ in mark }
+                ) { (try? planner.markWithExceptions($0)) ?? Mark() }
             } ?? false
         let isCovered = known.map { mark.covers($0.dots.dot(0)) } ?? false
         if isUndone, !isCovered { ledger.excuse(stampName(shell, write.stamp)) }
@@ -147,7 +163,8 @@ extension World {
             .strict,
             stamp: write.stamp,
             remembered: known,
-            isUndone: isUndone
+            isUndone: isUndone,
+            standing: planner.standing(of: write.drafts)
         )
         // The life that minted it may have ended within that very step, before it was noted here.
         guard let dots = (shell.core?.request(write.id) ?? known)?.dots else { return }

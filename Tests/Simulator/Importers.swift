@@ -300,9 +300,7 @@ final class Importers {
     /// A click on a page, an import of the recipient, and the undo where the page offers one.
     private func click(_ key: MarkKey, at shell: Shell) {
         let draft: Draft = .stated(key, source: .page)
-        let mark: Mark = shell.ownMark(key)
-        let standing = Standing(mark: mark, isStopped: mark.isSuppressed(atSeconds: 0))
-        let isOffered: Bool = shell.core?.undoable([draft], [standing]) == [0]
+        let isOffered: Bool = shell.planPage(draft, reading: [key]).isUndoOffered
         let undoNanos: UInt64 = world.now + dice.within(1...400) * millisecond
         write([draft], at: shell) { [self] dots in
             guard isOffered, let dot = dots?.dot(0) else { return }

@@ -113,17 +113,18 @@ final class Subscribers {
 
     private func optOut(_ key: MarkKey, at shell: Shell) {
         let draft = Draft.stated(key, source: .page)
-        let mark: Mark = shell.ownMark(key)
-        var isStopped: Bool = mark.isSuppressed(atSeconds: 0)
+        let known: RecipientRecords = records(of: key.person, at: shell)
+        let keys: [MarkKey] = Set(known.records.map(\.key) + [key]).sorted()
+        var isOffered: Bool = shell.planPage(draft, reading: keys).isUndoOffered
         if bugs.has(.undoHonoursExceptions) {
-            isStopped = records(of: key.person, at: shell)
-                .ruling(on: Self.query(key.person, Self.topics[0])).stops.contains { $0.key == key }
+            let isStopped: Bool = known.ruling(on: Self.query(key.person, Self.topics[0])).stops
+                .contains { $0.key == key }
+            let standing: Standing = Standing(mark: shell.ownMark(key), isStopped: isStopped)
+            isOffered = shell.core?.undoable([draft], [standing]) == [0]
         }
         var call = Call(shell: shell, life: shell.life, steps: [[draft]])
         call.duties = [wishes.add(key, nanos: world.now)]
-        call.offersUndo =
-            key.reason == .unsubscribe && dice.thousandths(400)
-            && shell.core?.undoable([draft], [Standing(mark: mark, isStopped: isStopped)]) == [0]
+        call.offersUndo = key.reason == .unsubscribe && dice.thousandths(400) && isOffered
         start(call)
     }
 

@@ -27,9 +27,7 @@ extension World {
         // Far beyond the end of the run and every jump of a clock.
         let end = dice.thousandths(300) ? seconds + dice.within(1...3) * 10_000_000 : 0
         let draft = Draft.stated(key, source: .page, expiresSeconds: end)
-        let mark = shell.ownMark(key)
-        let standing = [Standing(mark: mark, isStopped: mark.isSuppressed(atSeconds: seconds))]
-        let isOffered = shell.core?.undoable([draft], standing) == [0]
+        let (standing, isOffered) = shell.planPage(draft, reading: [key], nowSeconds: seconds)
         if isOffered, dice.thousandths(700) {
             shell.undoings[Ticket(raw: nextTicket)] = Undoing(
                 key: key,

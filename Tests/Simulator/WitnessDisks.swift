@@ -9,6 +9,7 @@ import Suppression
 /// One node's witness file, and what the node's present run concludes from it.
 struct WitnessDisk {
     let isRequired: Bool
+    let isDefault: Bool
     let bug: WitnessGuard.Bug?
     var file: Testimony?
     var isRecorded: Bool = false
@@ -30,7 +31,11 @@ extension World {
     func openWitness(of shell: Shell) {
         guard var disk: WitnessDisk = shell.witnessDisk else { return }
         let isNew: Bool = shell.disk.state.held.isEmpty
-        disk.decision = WitnessGuard(isRequired: disk.isRequired, isNewNode: isNew)
+        disk.decision = WitnessGuard(
+            isRequired: disk.isRequired,
+            isNewNode: isNew,
+            isDefault: disk.isDefault
+        )
         disk.decision.bug = disk.bug
         disk.hearing = Hearing()
         disk.wait = WitnessWait(

@@ -31,9 +31,10 @@ private struct Story {
         swarm.bugs = gateBug.map { [$0] } ?? []
         world = World(seed: seed, swarm)
         isRequired = seed % 3 != 1
+        let isDefault: Bool = seed % 3 == 2
         dice = Dice(seed: seed ^ 0x7769_746e_6573)
         for shell in voters {
-            shell.witnessDisk = WitnessDisk(isRequired: isRequired, bug: bug)
+            shell.witnessDisk = WitnessDisk(isRequired: isRequired, isDefault: isDefault, bug: bug)
             hide(shell, millis: 0...800)
         }
         world.run(until: 1_000 * millisecond)
@@ -54,6 +55,11 @@ private struct Story {
             restart(shell)
         }
         expect("a full restart stops", serves)
+        for shell in voters where voters.count > 1 && shell.witnessDisk?.isDefault == true {
+            shell.witnessDisk?.file = nil
+            restart(shell)
+            expect("a lost default file stays lost") { $0.witnessDisk?.file != nil && serves($0) }
+        }
         if world.ledger.violation == nil { world.heal() }
     }
 

@@ -23,6 +23,11 @@ def problem(answer, status):
     return body
 
 
+def takes_tenant(operation):
+    """Whether an operation of the OpenAPI description has the query parameter `tenant`."""
+    return any(one["name"] == "tenant" for one in operation.get("parameters", []))
+
+
 class Api:
     """One key at one node."""
 

@@ -157,7 +157,7 @@ class Dialed(http.client.HTTPConnection):
 
     def connect(self):
         """Opens the socket."""
-        self.sock = dial.connect(self.host, self.port, self.timeout)
+        self.sock = dial.connect(self.host, self.port, self.timeout, self.source_address)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if context := dial.TLS.get(self.host):
             self.sock = context.wrap_socket(self.sock, server_hostname=self.host)
@@ -203,6 +203,15 @@ def call(hostport, method, path, body=None, headers=None, timeout=DEADLINE):
     connection = Dialed(host, port, timeout=timeout)
     try:
         return exchange(connection, method, path, body, headers)
+    finally:
+        connection.close()
+
+
+def scrape(hostport):
+    """The text of /metrics, requested from the node's own loopback address."""
+    connection = Dialed(*split(hostport), timeout=DEADLINE, source_address=("127.0.0.1", 0))
+    try:
+        return exchange(connection, "GET", "/metrics").text
     finally:
         connection.close()
 
@@ -317,7 +326,7 @@ class Node:
 
     def metric(self, name):
         """One number of /metrics, by its name with its labels."""
-        text = call(self.admin, "GET", "/metrics").text
+        text = scrape(self.admin)
         found = re.search(rf"^{re.escape(name)} (\S+)$", text, re.M)
         assert found, f"{name} is not in\n{text}"
         return float(found[1])
@@ -355,6 +364,10 @@ class Cluster:
         assert done.returncode == 0, f"quell dev: {done.returncode}\n{done.stdout}{done.stderr}"
         self.output = done.stdout + done.stderr
         self.read()
+        # The previous release may name no URL; an operator sets it before the upgrade.
+        for node in filter(None, [*self.nodes, *self.caches, self.site]):
+            if "--public-url" not in node.command:
+                node.command += ["--public-url", f"http://{node.http}"]
         return self
 
     def __enter__(self):
@@ -402,10 +415,10 @@ class Cluster:
                 os.kill(pid, signal.SIGKILL)
         return done
 
-    def finalize(self):
+    def finalize(self, *flags):
         """Writes the newest format, as an operator does once every node runs the release."""
-        eventually(lambda: quell("upgrade", "finalize", "--cluster", self.file).returncode == 0,
-                   "finalized", every=0.5)
+        eventually(lambda: quell("upgrade", "finalize", *flags, "--cluster", self.file).returncode
+                   == 0, "finalized", every=0.5)
         for node in self.nodes:
             eventually(lambda node=node: node.status()["format"]["disk"]
                        == node.status()["format"]["runs"], f"the new format at {node.name}")
@@ -425,10 +438,10 @@ class Cluster:
             return not any(lags) and len(self.digests()) == 1
         eventually(is_settled, "equal digests of all marks", seconds, every=0.1)
 
-    def add_key(self, *scopes):
+    def add_key(self, *scopes, sees_cluster=False):
         """A fresh API key with only these scopes, made by the CLI."""
         done = quell(
             "key", "add", f"key-{uuid.uuid4().hex[:8]}", "--scopes", ",".join(scopes),
-            "--cluster", self.file, "--json")
+            "--cluster", self.file, "--json", *["--no-tenant-only"] * sees_cluster)
         assert done.returncode == 0, done
         return json.loads(done.stdout)["key"]

@@ -43,7 +43,7 @@ class Configured:
             "bootstrap": True, "data": folder / "data", "base_port": self.base,
             "cluster_key": folder / "keys" / "cluster.key", "worker_threads": 1,
             "acme_port": self.base + ACME, "log_format": "json"}
-        self.write(**settings)
+        self.write(**{"public_url": self.url(), **settings})
 
     def write(self, **changes):
         """Changes keys of the file; None removes one."""

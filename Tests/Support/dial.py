@@ -42,8 +42,8 @@ def inside(namespace):
         os.close(here)
 
 
-def connect(host, port, timeout=None):
-    """A connected TCP socket, from wherever the host is reached."""
+def connect(host, port, timeout=None, source=None):
+    """A connected TCP socket, from wherever the host is reached; in a namespace, from `source`."""
     namespace = NAMESPACES.get(host)
     if namespace is None:
         return socket.create_connection((host, port), timeout=timeout)
@@ -51,6 +51,8 @@ def connect(host, port, timeout=None):
         made = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
     try:
         made.settimeout(timeout)
+        if source:
+            made.bind(source)
         made.connect((host, port))
     except BaseException:
         made.close()

@@ -136,13 +136,6 @@ FLAGGED: dict[str, tuple[str, str, Record]] = {
         "email,stream,topic,unsubscribed\nLEFT,login,*,true", "", MARKETING),
     "an essential stream in JSON": (
         '{"email":"LEFT","stream":"login","topic":"*","unsubscribed":true}', "", MARKETING),
-    "a block of an essential stream": (
-        "email,blocked\nLEFT,true", "stream=login", ("login", "*", "manual")),
-    "a block beside an unsubscribe": (
-        "email,blocked,unsubscribed\nLEFT,true,true", "stream=login", ("login", "*", "manual")),
-    "do not contact beside an unsubscribe": (
-        "email,do_not_contact,unsubscribed\nLEFT,true,true", "stream=login",
-        ("login", "*", "manual")),
     "a stated block of an essential stream": (
         "email,unsubscribed\nLEFT,true", "stream=login&reason=manual", ("login", "*", "manual")),
 }

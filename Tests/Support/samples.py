@@ -43,6 +43,7 @@ def described(directory, told, flags=()):
             "command": [
                 str(BINARY), "serve", "--name", name, "--zone", "z" + name[1:],
                 "--data", str(directory / name), "--base-port", str(port),
+                *([] if "--public-url" in flags else ["--public-url", f"http://127.0.0.1:{port}"]),
                 *(["--join", peers] if peers else []),
                 "--cluster-key", str(directory / "keys" / "cluster.key"),
                 "--functions", "wasm", "--worker-threads", "2", *flags]})

@@ -32,6 +32,8 @@ def deploy(cluster, folder, *flags):
 def project(parent, name, source, manifest="", entry="src/index.ts"):
     """A function of one file, with one smoke request."""
     kind = name if name in FIXTURES else "http"
+    if kind == "check" and "classes:" not in manifest:
+        manifest += "\nclasses: [marketing, transactional]"
     folder = parent / name
     for part in ("src", "fixtures"):
         (folder / part).mkdir(parents=True, exist_ok=True)

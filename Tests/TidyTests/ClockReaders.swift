@@ -44,6 +44,7 @@ enum ClockReaders {
         "Runtime/Node/Recovery/Witnesses.swift",
         "Runtime/Node/Repair/RepairDoor.swift",
         "Runtime/Node/State/StateThread.swift",
+        "Runtime/NodeConfig/DecisionLog.swift",
         "Runtime/NodeConfig/RequestLog.swift",
         "Runtime/NodeShared/ClockReadings.swift",
         "Runtime/NodeShared/Records/View.swift",

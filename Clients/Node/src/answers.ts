@@ -9,7 +9,7 @@ import { Failure } from "./errors";
 
 /** What `prepare` adds to the answer for an allowed recipient. */
 export interface Link {
-  /** The recipient's unsubscribe link. */
+  /** The recipient's unsubscribe link; empty for transactional mail without a `public_url`. */
   readonly url: string;
   /** `List-Unsubscribe` and related headers. Add them without encoding or folding them. */
   readonly headers: Readonly<Record<string, string>>;
@@ -166,8 +166,8 @@ export function readVerdicts(
     const hash = typeof result.recipient === "string" ? result.recipient : undefined;
     const notBefore = readTime(result.not_before);
     if (result.decision === "allow" && !notBefore) {
-      const link = needsLinks ? readLink(result) : undefined;
       const isTransactional = body.class === "transactional";
+      const link = needsLinks ? readLink(result, isTransactional) : undefined;
       return { decision: "allow", expiry, link, hash, isTransactional };
     }
     if (result.decision === "allow" || result.decision === "deny") {
@@ -189,7 +189,10 @@ function readTime(text: unknown): Date | undefined {
 }
 
 /** These values go into a message unchanged, so a line break in one would add a header. */
-function readLink({ url, headers, return_path: returnPath }: Record<string, unknown>): Link {
+function readLink(
+  { url, headers, return_path: returnPath }: Record<string, unknown>, isTransactional: boolean,
+): Link {
+  if (isTransactional && url === undefined) return { url: "", headers: {} };
   const isLine = (text: unknown): text is string =>
     typeof text === "string" && /^[^\r\n]+$/.test(text);
   const isValid = isLine(url) && isRecord(headers) && "List-Unsubscribe" in headers &&

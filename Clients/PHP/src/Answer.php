@@ -67,7 +67,9 @@ final class Answer
     /** @internal */
     public function lacksLink(): bool
     {
+        // Transactional mail gets no link from a node without `public_url`.
         return $this->wasAllowed()
+            && ($this->url !== null || $this->streamClass !== 'transactional')
             && !isset($this->url, $this->streamClass, $this->headers['List-Unsubscribe']);
     }
 

@@ -16,7 +16,8 @@ class Prepared(Answer):
     """An `Answer` with the recipient's unsubscribe link.
 
     - `person`: the recipient hash, as in the change feed; None for an invalid address
-    - `url`, `headers`: the link and the headers for the message; None and empty unless allowed
+    - `url`, `headers`: the link and the headers for the message; None and empty unless allowed,
+      and for transactional mail from a node without `public_url`
     - `return_path`: the envelope sender that lets Quell read bounces; None without a mail domain
     - `is_transactional`: whether the stream's class is transactional
     - `is_unchecked`: allowed only because of `fail_open_after`, and therefore without a link
@@ -84,17 +85,19 @@ def headers_to_add(prepared: Prepared) -> Dict[str, str]:
 def read_prepared(addresses: Sequence[str], fresh_until: float, body: bytes) -> List[Prepared]:
     """The response of `/v1/prepare` for these addresses."""
     reply = document(body, "results")
-    every = [read_one(result, address, fresh_until) for result, address in paired(reply, addresses)]
-    for prepared in every:
-        prepared.is_transactional = reply.get("class") == "transactional"
-    return every
+    is_transactional = reply.get("class") == "transactional"
+    return [read_one(result, address, fresh_until, is_transactional)
+            for result, address in paired(reply, addresses)]
 
 
-def read_one(result: Any, address: str, fresh_until: float) -> Prepared:
-    """One result. An `allow` without a usable link is no answer."""
+def read_one(result: Any, address: str, fresh_until: float, is_transactional: bool) -> Prepared:
+    """One result. Only transactional mail can be allowed without a link."""
     prepared = judged(Prepared, result, address, fresh_until)
-    prepared.person = result.get("recipient")
+    prepared.person, prepared.is_transactional = result.get("recipient"), is_transactional
     if result["decision"] != "allow" or prepared.not_before:
+        return prepared
+    if is_transactional and "url" not in result:
+        prepared._may_have_counted = True
         return prepared
     url, headers, path = result.get("url"), result.get("headers"), result.get("return_path")
     if not isinstance(headers, dict) or "List-Unsubscribe" not in headers:

@@ -60,7 +60,7 @@ def upload(nodes: List[Node], path: str, file: BinaryIO) -> Imported:
 
 
 def completed(done: Imported) -> Imported:
-    """The result, unless the node has rejected a row with a valid address."""
+    """The result, unless the node has rejected a row with a valid address or needs a reason."""
     if count := done.report.get("valid_rejected"):
         causes: Dict[str, int] = {}
         for row in done.report["rejected"]:
@@ -69,6 +69,11 @@ def completed(done: Imported) -> Imported:
         raise QuellError(Failure(
             f"rows with a valid address were rejected: {count} ({lines}). The import's ID is "
             f"{done.id}, and it has stored {done.accepted + done.already} rows", 422))
+    if done.report.get("without_reason"):
+        raise QuellError(Failure(
+            "rows without a reason do not block an essential stream, and were stored for all "
+            "marketing mail instead; pass the reason unsubscribe or manual. The import's ID is "
+            f"{done.id}", 422))
     return done
 
 

@@ -16,9 +16,10 @@ image:
 # Never put recovery.key into it.
 keysSecret: quell-keys
 
-# Whether voters with empty volumes may create a new cluster. Set it to false once the cluster runs:
-# the voters then mount only cluster.key.
+# Whether voters with empty volumes may create a new cluster; otherwise they mount only cluster.key.
+# `bootstrap` applies to `helm install`, and `bootstrapInUpgrade` to `helm upgrade`.
 bootstrap: true
+bootstrapInUpgrade: false
 
 # Whether the first voter waits for a restored data directory. It turns off `bootstrap` and
 # `settings`.
@@ -52,12 +53,12 @@ voters:
   # Before you lower `count`, remove the last pods with `quell voters remove`, and list them here.
   removed: []
   # Seconds that a terminating voter keeps voting, after preStopSeconds, while the majority needs
-  # it. The grace period grows by as much. With 0, it does not wait. Every pod also uses up to 125
-  # of these seconds to run its queued function calls.
+  # it. The grace period grows by as much. With 0, it does not wait. Every pod also keeps its ports
+  # open for up to 125 of these seconds while function calls are queued.
   stopWaitSeconds: 600
   # Seconds before a started voter can become ready, so that an update continues only once the other
-  # nodes can resolve its new address. Allow more than your DNS caches keep an answer. A sole voter
-  # has no delay.
+  # nodes can resolve its new address. Allow more than your DNS caches keep an answer. There is no
+  # delay while no other voter is ready.
   readyDelaySeconds: 35
   storage:
     # To change it later, see "Grow the volumes" in Docs/operating/docker-kubernetes.md.
@@ -108,8 +109,7 @@ tls:
   publicSecrets: []
 
 service:
-  # The type of the Service for unsubscribe links, and its annotations. It includes voters that are
-  # starting or stopping, so the load balancer must check /readyz?for=unsubscribe on each pod.
+  # The type of the Service for unsubscribe links, and its annotations.
   optOutsType: ClusterIP
   optOutsAnnotations: {}
 
@@ -155,8 +155,8 @@ networkPolicy:
   admin: []
   sites: []
 
-# Seconds that a terminating pod keeps serving while it fails its health checks. Allow more than
-# your load balancer needs to mark a pod as unhealthy.
+# Seconds that a terminating pod keeps serving. Allow more than your load balancer needs to remove
+# a pod.
 preStopSeconds: 5
 
 # For a cloud identity that rclone uses. Empty for the namespace's default account.

@@ -24,7 +24,7 @@ smoke:
     expect: fixtures/person.txt
   - request: fixtures/added.http   # a first `--compare` needs a denial with `expect`
     expect: fixtures/added.txt
-  # Put an entry of your own lists into each of these, so that `--compare` sees both denials.
+  # Put an entry of your own lists into each of these, so that a deploy compares both denials.
   # Fixtures are deployed as plain text, so do not use a real person's address. They have no
   # `expect`, because a download may drop the entry.
   - request: fixtures/blocked-address.http

@@ -9,7 +9,6 @@ secrets: [OLD_LINK_KEY]
 routes:
   - path: /unsubscribe     # after `quell fn prefix add /unsubscribe`
 capabilities: {stage: [suppress]}
-limits: {staged_effects: 1}
 smoke:
   - request: fixtures/page.http
   - request: fixtures/one-click.http

@@ -1,5 +1,5 @@
 # No marketing mail at night, and at most three messages to a recipient in 24 hours.
-name: check
+name: quiet-hours
 version: 1.0.0
 kind: check
 classes: [marketing]     # other mail skips the rule, so a bug cannot delay it

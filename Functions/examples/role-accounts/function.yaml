@@ -1,5 +1,5 @@
 # Denies marketing mail to role accounts and to a list of domains.
-name: check
+name: role-accounts
 version: 1.0.0
 kind: check
 classes: [marketing]     # other mail skips the rule, so a bug cannot delay it

@@ -9,12 +9,10 @@ routes:
   - path: /f/ses-events/*
     methods: [POST]
 capabilities: {stage: [suppress]}
-limits: {staged_effects: 1000, request_bytes: 270336, response_bytes: 131072, memory_pages: 64,
-  deadline_ms: 50}
 smoke:
   - request: fixtures/bounce.http
     expect: fixtures/bounce.txt
-  - request: fixtures/complaint.http   # arrives days late, so `--compare` notices a lost time
+  - request: fixtures/complaint.http   # arrives days late, so a deploy notices a lost time
     expect: fixtures/complaint.txt
   - request: fixtures/unsubscribe.http
     expect: fixtures/unsubscribe.txt

@@ -11,7 +11,7 @@ routes:
   - path: /f/stripe/*
     methods: [POST]
 capabilities: {stage: [suppress]}
-limits: {staged_effects: 1, request_bytes: 131072, deadline_ms: 20}
+limits: {request_bytes: 131072}
 smoke:
   - request: fixtures/deleted.http
     expect: fixtures/deleted.txt

@@ -48,7 +48,6 @@ struct Page {
         appendHeading(.allTitle, into: &out)
         appendForm("all", .allButton, into: &out)
         if !state.isManaged { out.append(contentsOf: note(.forwarded)) }
-        out.append(Document.delayAfterLink)
         return words.page(200, .title, out)
     }
 

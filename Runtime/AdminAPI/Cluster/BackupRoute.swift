@@ -21,7 +21,6 @@ extension AdminService {
                     "The body must be a JSON object; omit it for a full backup."
                 )
             }
-            try body.refuseOthers(than: ["after", "increment"])
             last = try body.optional("after").map(AdminService.head)
             isIncrement = try body.flag("increment")
         }

@@ -44,6 +44,7 @@ extension AdminService {
             }
             json.endArray()
             json.field("console_keys", consoleKeys.count)
+            json.texts("leaked_link_secrets", leakedLinkSecrets)
             json.key("tenants")
             json.beginArray()
             for tenant in tenants {

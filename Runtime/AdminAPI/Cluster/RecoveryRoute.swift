@@ -2,7 +2,7 @@
 //
 //     GET  /v1/recovery    {"closed","held","stuck","damaged","whole_until","recovery_keys",
 //                           "distrust":{"state","problem","next","command","absent"},
-//                           "admin_keys":[{"id","name"}],
+//                           "admin_keys":[{"id","name"}],"history",
 //                           "keys":[{"tenant","name","scopes"}],
 //                           "lost":{"voters","wait_seconds","missing","whole_until"}}
 //     POST /v1/recovery    {"action":"accept"}
@@ -16,6 +16,7 @@
 // Held voters confirm nothing, so links and held sets are what counts. No lease stands on that: it
 // needs confirmations of seated voters, as ever.
 
+import Backups
 package import Cluster
 import EventLoop
 import NodeAPI
@@ -42,6 +43,8 @@ extension AdminService {
             json.key("lost")
             json.lost(self)
             json.moment("whole_until", mayLackSinceMillis)
+            json.key("history")
+            if let own = BackupHistory(catalog) { json.string(own.name) } else { json.null() }
             json.field("recovery_keys", catalog.recoveryLocks.count)
             json.key("keys")
             json.beginArray()

@@ -70,8 +70,6 @@ private struct RepairWish {
                 "The body must be a JSON object; omit it to repair everything."
             )
         }
-        // A misspelled `dry_run` would mend.
-        try json.refuseOthers(than: ["peer", "dry_run", "deep"])
         peer = try json.optional("peer")
         isDry = try json.flag("dry_run")
         isDeep = try json.flag("deep")

@@ -85,12 +85,16 @@ extension AdminService {
             json.joining(monitor.joining.progress, missing: monitor.joining.missing.count)
             json.key("restored")
             json.era(catalog.eras)
+            json.moment("last_damage", isForTenant ? 0 : repairs.record.damageMillis)
+            json.field("mended", isForTenant ? 0 : repairs.record.mendedCount)
             json.key("off")
             json.absence(monitor.offlinePeriod)
             json.health(health, isForTenant: isForTenant)
             json.key("peers")
             json.beginArray()
-            for peer in cluster.knownPeers { json.peer(peer) }
+            for peer in cluster.knownPeers {
+                json.peer(peer, equalMillis: repairs.record.equalMillis[hexText(peer.node.raw)])
+            }
             json.endArray()
             json.key("functions")
             json.beginArray()
@@ -138,13 +142,14 @@ extension JSONWriter {
         endArray()
     }
 
-    fileprivate mutating func peer(_ peer: KnownPeer) {
+    fileprivate mutating func peer(_ peer: KnownPeer, equalMillis: UInt64?) {
         beginObject()
         field("name", peer.name)
         field("state", peer.state.name)
         roundTrip(peer.roundTripNanos)
         field("behind", peer.behind)
         field("cloned", peer.isCloned)
+        moment("last_equal", equalMillis ?? 0)
         endObject()
     }
 

@@ -34,9 +34,7 @@ extension AdminService {
             let who = behind.joined(separator: ", ")
             throw Refused(.conflict, "Not every member runs format \(format): \(who).")
         }
-        let caches: [String] = monitor.health.findings.filter { $0.cause == "older_cache" }.map(
-            \.node
-        )
+        let caches: [String] = olderCaches
         guard caches.isEmpty else {
             throw Refused(
                 .conflict,
@@ -44,8 +42,30 @@ extension AdminService {
                     + "\(caches.joined(separator: ", ")). Upgrade or stop them first."
             )
         }
+        let outdated: [String] = outdatedFunctions.map { "\($0.problem): \($0.next)." }
+        guard try call.json().flag("force") || outdated.isEmpty else {
+            throw Refused(
+                .conflict,
+                "Nothing was finalized. \(outdated.joined(separator: " ")) "
+                    + "To finalize all the same, pass --force."
+            )
+        }
         let reply = AdminAnswer.object { $0.field("format", Int(format)) }
         return try set([(.format(format), final: false)], by: admin, exchange, reply)
+    }
+
+    /// The names of the cache nodes that run the previous release.
+    private var olderCaches: [String] {
+        monitor.health.findings.filter { $0.cause == "older_cache" }.map(\.node)
+    }
+
+    /// What each connected cache node runs; nil if neither it nor its upstream node has said.
+    private var cacheReleases: [(name: String, format: UInt16?)] {
+        let older: [String] = olderCaches
+        return cluster.fleet.connected.map(\.report).filter(\.isCache).map { report in
+            let previous: UInt16? = older.contains(report.name) ? config.release.format - 1 : nil
+            return (report.name, monitor.reportedFormat(of: report.node) ?? previous)
+        }
     }
 
     /// What each member runs, this one included; nil for one that is not linked.
@@ -65,16 +85,8 @@ extension AdminService {
         json.field("format", Int(monitor.diskFormat))
         json.field("runs", Int(config.release.format))
         json.field("finalized", catalog.finalizedFormat == config.release.format)
-        json.key("members")
-        json.beginArray()
-        for (name, format) in releases {
-            json.beginObject()
-            json.field("name", name)
-            json.key("runs")
-            if let format { json.integer(Int(format)) } else { json.null() }
-            json.endObject()
-        }
-        json.endArray()
+        json.releases("members", releases)
+        json.releases("caches", cacheReleases)
         json.key("waiting")
         json.beginArray()
         for feature in Feature.all where !catalog.has(feature) {
@@ -90,6 +102,22 @@ extension AdminService {
 }
 
 extension JSONWriter {
+    fileprivate mutating func releases(
+        _ member: StaticString,
+        _ rows: [(name: String, format: UInt16?)]
+    ) {
+        key(member)
+        beginArray()
+        for (name, format) in rows {
+            beginObject()
+            field("name", name)
+            key("runs")
+            if let format { integer(Int(format)) } else { null() }
+            endObject()
+        }
+        endArray()
+    }
+
     /// What a node runs and writes, and whom it cannot speak with.
     mutating func release(_ service: AdminService) {
         beginObject()

@@ -43,8 +43,8 @@ extension AdminService {
             throw Refused(
                 .conflict,
                 "A \(trial.kind.word) gets the active version's requests, so both need the same "
-                    + "`proof: function` and tenant. Deploy it without "
-                    + (trial.kind == .shadow ? "--shadow or --compare." : "--canary.")
+                    + "`proof: function` and tenant. Deploy it with --no-compare, and without "
+                    + "--\(trial.kind.word)."
             )
         }
     }

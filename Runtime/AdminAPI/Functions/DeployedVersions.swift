@@ -54,6 +54,8 @@ package struct ArtifactLabel {
     /// What its digest would be without the message.
     package let bareDigest: ArtifactDigest?
     let reach: TenantReach
+    /// Nil for a version of all tenants.
+    package let owner: String?
 
     /// Reads the bytes of a file that was found whole; nil for what is none after all.
     package init?(_ bytes: [UInt8]) {
@@ -64,6 +66,7 @@ package struct ArtifactLabel {
             signers = artifact.signatures.map(\.signer)
             bareDigest = ArtifactDigest(artifact.bareDigest)
             reach = TenantReach(artifact.manifest)
+            owner = artifact.manifest.owner
         } catch { return nil }
     }
 }

@@ -22,7 +22,7 @@ extension AdminService {
     /// The same without the sites that do not receive a function, for which no rollout waits.
     func narrowed(_ whole: FleetView, to function: String) -> FleetView {
         guard !catalog.siteKeys.isEmpty else { return whole }
-        return view(ofNodes: { catalog.deploys(to: $0, function: function) })
+        return view(ofNodes: { catalog.deploys(to: $0, function: function, in: deploys.machine) })
     }
 
     private func view(ofNodes isIncluded: (NodeID) -> Bool) -> FleetView {
@@ -56,7 +56,11 @@ extension AdminService {
                 let state: String = absent != nil ? "lost" : report.isReady ? "ready" : "not_ready"
                 let lagging: [String] = catalog.activations.filter {
                     absent == nil && !report.follows($0.activation, generation: $0.generation)
-                        && catalog.deploys(to: report.node, function: $0.activation.name)
+                        && catalog.deploys(
+                            to: report.node,
+                            function: $0.activation.name,
+                            in: deploys.machine
+                        )
                 }.map(\.activation.name)
                 json.beginObject()
                 json.field("name", report.name)
@@ -95,7 +99,17 @@ extension AdminService {
         }
         return functions
             + cluster.fleet.lost.map(\.report).map { (report: NodeReport) -> HealthFinding in
-                HealthFinding(
+                if let site: KnownSiteKey = catalog.site(of: report.node), site.isRevoked {
+                    return HealthFinding(
+                        .note,
+                        "site_revoked",
+                        node: report.name,
+                        "cache node \(report.name) cannot connect, because the key of its site "
+                            + "\(site.key.name) was revoked",
+                        next: "stop it, or give it a new key from `quell site-key add`"
+                    )
+                }
+                return HealthFinding(
                     .note,
                     "cache_lost",
                     node: report.name,

@@ -24,9 +24,14 @@ enum TenantReach: Equatable, Sendable {
         let isTenantSpecific: Bool =
             manifest.kind != .http || manifest.spec.stagedEffects > 0
             || !manifest.grants.secrets.isEmpty
-        let owner: String? = FunctionName(manifest.spec.name).tenant ?? manifest.grants.callerTenant
-        self = owner.map(TenantReach.tenant) ?? (isTenantSpecific ? .allTenants : .noTenant)
+        self =
+            manifest.owner.map(TenantReach.tenant) ?? (isTenantSpecific ? .allTenants : .noTenant)
     }
+}
+
+extension Manifest {
+    /// The tenant that a version belongs to: the one in its name, or else in its `callers`.
+    var owner: String? { FunctionName(spec.name).tenant ?? grants.callerTenant }
 }
 
 extension AdminService {

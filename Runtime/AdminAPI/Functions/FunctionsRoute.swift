@@ -91,6 +91,15 @@ extension AdminService {
                     }
                     json.endArray()
                 }
+                json.key("variables")
+                json.beginArray()
+                for variable in deploys.grants(of: notice.digest)?.deployedVariables ?? [] {
+                    json.beginObject()
+                    json.field("name", variable.name)
+                    json.field("value", variable.value)
+                    json.endObject()
+                }
+                json.endArray()
                 let version: Substring = hexText(notice.digest.bytes).prefix(12)
                 json.key("transfers")
                 json.beginArray()
@@ -119,7 +128,11 @@ extension AdminService {
                 json.key("caches")
                 json.beginArray()
                 for cache in caches
-                where catalog.deploys(to: cache.report.node, function: notice.name) {
+                where catalog.deploys(
+                    to: cache.report.node,
+                    version: notice.digest,
+                    in: deploys.machine
+                ) {
                     let (name, id): (String, UInt64) = (cache.report.name, cache.report.node.raw)
                     let report: NodeReport? = fleet.entries[cache.report.node]?.report
                     var told = cache.report.versions.first { $0.digest == notice.digest }

@@ -1,7 +1,7 @@
 // /v1/functions/grants: which functions may name the tenant of a suppression, and for which caller.
 //
-// A function has at most one grant, and only its active version can get it. A later grant replaces
-// the earlier one, so a rollback cannot bring that back.
+// A function has at most one grant, and only its active version can get it. An admin's activation
+// moves it to the version that becomes active.
 
 import Cluster
 import FunctionHost
@@ -25,7 +25,6 @@ extension AdminService {
 
     func addGrant(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: ["name", "digest", "tenant", "key", "secret"])
         let name: String = try body.required("name")
         let version: (digest: ArtifactDigest, callers: [CallerProof]) =
             try grantable(name, expecting: try body.optional("digest"))
@@ -66,32 +65,24 @@ extension AdminService {
     func grantFindings(as kind: HealthFinding.Kind) -> [HealthFinding] {
         catalog.functionGrants.sorted { $0.key < $1.key }.compactMap { name, grant in
             obstacle(to: grant, of: name).map {
-                grantFinding(kind, name, "\(name) refuses the platform's events, because \($0)")
+                HealthFinding(
+                    kind,
+                    "grant_inactive",
+                    "\(name) refuses the platform's events, because \($0)",
+                    next: "repeat `quell fn grant add \(name)` once the new version or credential "
+                        + "is in place, or run `quell fn grant rm \(name)`"
+                )
             }
         }
     }
 
-    /// A warning before a deploy; `digest` is the new version, if the request names it.
-    func grantFindings(replacing name: String, with digest: String?) -> [HealthFinding] {
-        guard let grant = catalog.functionGrants[name] else { return [] }
-        let granted: String = hexText(grant.digest.bytes)
-        if let digest, granted.hasPrefix(digest.lowercased()) { return [] }
-        let problem: String =
-            "the grant of \(name) covers only version \(granted.prefix(12)), so the platform's "
-            + "events get 503 while another version is active"
-        return [grantFinding(.warning, name, problem)]
-    }
-
-    private func grantFinding(_ kind: HealthFinding.Kind, _ name: String, _ problem: String)
-        -> HealthFinding
+    /// Whether a proposal activates another version than the one that has the function's grant.
+    func leavesGrant(of name: String, _ proposal: RolloutRequest, for digest: ArtifactDigest?)
+        -> Bool
     {
-        HealthFinding(
-            kind,
-            "grant_inactive",
-            problem,
-            next: "repeat `quell fn grant add \(name)` once the new version or credential is in "
-                + "place, or run `quell fn grant rm \(name)`"
-        )
+        if case .test = proposal { return false }
+        guard let digest, let grant = catalog.functionGrants[name] else { return false }
+        return grant.digest != digest
     }
 
     /// The active version, if it can suppress and the node authenticates its callers.
@@ -108,17 +99,27 @@ extension AdminService {
         return (digest, try grantableCallers(of: name, digest))
     }
 
-    /// The function's grant for a version that is about to become active.
-    func carriedGrant(of name: String, to digest: ArtifactDigest?) throws -> Setting {
+    /// The function's grant for a version that is about to become active; nil if it has none.
+    func carriedGrant(of name: String, to digest: ArtifactDigest?) throws -> Setting? {
         guard let credential = catalog.functionGrants[name]?.credential, let digest else {
-            throw Refused(.conflict, "\(name) has no grant to keep; omit --keep-grant.")
+            return nil
         }
         let register: [UInt8] = Setting.functionGrant(name: name, nil).registerName
         guard !changes.writes.values.joined().contains(where: { $0.name == register }) else {
             throw Refused(.conflict, "Another request is changing the grant of \(name); try again.")
         }
-        let callers: [CallerProof] = try grantableCallers(of: name, digest)
-        if credential.kind == .secret { try requireSignedEvents(credential.name, among: callers) }
+        do {
+            let callers: [CallerProof] = try grantableCallers(of: name, digest)
+            if credential.kind == .secret {
+                try requireSignedEvents(credential.name, among: callers)
+            }
+        } catch let refusal as Refused {
+            throw Refused(
+                refusal.status,
+                "The grant of \(name) cannot move to this version. \(refusal.detail) With "
+                    + "--no-keep-grant, the version is activated and the platform's events get 503."
+            )
+        }
         return .functionGrant(name: name, FunctionGrant(digest: digest, credential: credential))
     }
 
@@ -192,6 +193,13 @@ extension AdminService {
         return catalog.tenant(id).map { String(decoding: $0.name, as: UTF8.self) }
             ?? hexText(id.raw)
     }
+}
+
+extension Refused {
+    static let grantNeedsAdmin: Refused = Refused(
+        .forbidden,
+        "Only an admin key can move a function's grant, so an admin has to activate this version."
+    )
 }
 
 extension CallerProof {

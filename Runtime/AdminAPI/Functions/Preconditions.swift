@@ -24,11 +24,10 @@ extension AdminService {
     ) throws -> Disposition {
         let manifest: (spec: FunctionSpec, grants: Grants) = try planned(call.json(), by: asker)
         let name: String = manifest.spec.name
-        let unmet: [HealthFinding] =
-            preconditions(manifest.spec, manifest.grants, for: asker)
-            + grantFindings(replacing: name, with: try call.json().optional("digest"))
+        let unmet: [HealthFinding] = preconditions(manifest.spec, manifest.grants, for: asker)
         let refusal: String? =
-            maySeeSecrets(asker, manifest.grants) ? secretRefusal(name, manifest.grants) : nil
+            variableRefusal(name, manifest.grants)
+            ?? (maySeeSecrets(asker, manifest.grants) ? secretRefusal(name, manifest.grants) : nil)
         let activation: Activation? = catalog.activation(of: name)?.activation
         let configured: FunctionVersion? = deploys.runtime.states.first {
             $0.name == name && $0.generation == 0
@@ -51,6 +50,7 @@ extension AdminService {
                 json.field("version", label?.version ?? "")
                 json.field("message", label?.message ?? "")
                 json.field("active", digest != trial)
+                json.field("has_cap", (version?.spec.stateMinutes ?? 0) > 0)
                 json.field(
                     "same_manifest",
                     version?.spec == manifest.spec && version?.grants == manifest.grants
@@ -101,7 +101,7 @@ extension AdminService {
     var activePreconditions: [HealthFinding] {
         var seen: Set<HealthFinding> = []
         return runningVersions.flatMap { preconditions($0.spec, $0.grants, for: nil) }
-            .filter { seen.insert($0).inserted } + grantFindings(as: .warning)
+            .filter { seen.insert($0).inserted } + grantFindings(as: .warning) + outdatedFunctions
     }
 
     /// The functions that read a secret of a tenant, or with nil the shared secret.
@@ -118,6 +118,25 @@ extension AdminService {
             return tenant.map { $0 == owner } ?? (activeTenant(owner)?.secrets[secret] == nil)
         }
         return Set(users.map(\.spec.name)).sorted()
+    }
+
+    /// Refuses to remove something that functions use, unless the request has `force=true`.
+    func refuseRemoval(of item: String, usedBy users: [String], _ call: Call) throws(Refused) {
+        guard !users.isEmpty, call.parameter("force") != Array("true".utf8) else { return }
+        throw Refused(
+            .conflict,
+            "\(item) is in use by \(Set(users).sorted().joined(separator: ", ")), whose calls "
+                + "would fail. Nothing was changed. Deploy a version that does not use it, or "
+                + "pass --force."
+        )
+    }
+
+    /// Why a version may not run: it would use a variable's test value.
+    func variableRefusal(_ name: String, _ wanted: Grants) -> String? {
+        let now: Activation? = catalog.activation(of: name)?.activation
+        // After `quell fn rm`, the removed version counts.
+        let last: ArtifactDigest? = now?.digest ?? now?.previous
+        return wanted.omittedVariables(replacing: last.flatMap(deploys.grants(of:)))
     }
 
     /// Why a version may not replace the active one: only the new one would lack a secret.

@@ -53,6 +53,12 @@ extension AdminService {
                 "This prefix is not allowed; `quell fn prefix list` shows those that are."
             )
         }
+        let users: [FunctionVersion] = runningVersions.filter { version in
+            version.grants.routes.contains { route in
+                catalog.prefixes.filter(route.isBelow).elementsEqual([path])
+            }
+        }
+        try refuseRemoval(of: "The prefix \(path)", usedBy: users.map(\.spec.name), call)
         return try set(
             [(setting, final: false)],
             by: admin,

@@ -33,7 +33,13 @@ extension Manifest {
     /// What the version uses that nodes of the previous release cannot run.
     ///
     /// Nodes refuse to publish it, and so to activate it, until the cluster has these features.
-    fileprivate var requiredFeatures: [Feature] { [] }
+    fileprivate var requiredFeatures: [Feature] {
+        var features: [Feature] = hasDeployedVariables ? [.deployedVariables] : []
+        if spec.capabilities.contains(.verify) { features.append(.publicKeys) }
+        if grants.headers.contains("authorization") { features.append(.authorizationHeader) }
+        if javaScriptLevel > 1, !features.contains(.publicKeys) { features.append(.fromHex) }
+        return features
+    }
 }
 
 extension JSONValue {
@@ -55,6 +61,9 @@ extension AdminService {
         let name = artifact.manifest.spec.name
         try authorize(asker, name, new: artifact.manifest)
         for feature in artifact.manifest.requiredFeatures { try catalog.require(feature) }
+        if let refusal = artifact.manifest.grants.omittedVariables(replacing: nil) {
+            throw Refused(.conflict, refusal)
+        }
         guard let digest = ArtifactDigest(artifact.digest) else {
             throw Refused(.badRequest, "The artifact has no digest.")
         }
@@ -90,13 +99,9 @@ extension AdminService {
             }
         }
         var asker: FunctionAsker = asker
-        asker.keepsGrant = try body.flag("keep_grant")
-        guard asker.isAdmin || !asker.keepsGrant else {
-            throw Refused(
-                .forbidden,
-                "Only an admin key can carry a grant over to another version."
-            )
-        }
+        let isGiven: Bool = body["keep_grant"]?.isNull == false
+        asker.keepsGrant = try isGiven ? body.flag("keep_grant") : asker.isAdmin
+        guard asker.isAdmin || !asker.keepsGrant else { throw Refused.grantNeedsAdmin }
         return asker
     }
 
@@ -136,26 +141,41 @@ extension AdminService {
         let notices = deploys.machine.notices
         // An older one may have been forgotten since.
         let target = now.before.first { digest in notices.contains { $0.digest == digest } }
-        // Only a first version goes back to the built-in function, which has none of its rules. An
-        // automatic rollback empties the list, so an empty list proves nothing after one.
-        let isFirst: Bool = now.before.isEmpty
-        // After the voters have ended a canary or shadow, a rollback would remove the good version.
-        guard now.revert == nil, target != nil || deploys.isBuiltIn(name) && isFirst else {
-            let others = notices.filter { $0.name == name && $0.digest != now.digest }
+        if let obstacle = obstacle(toRollingBack: now, to: target) {
+            // A version that was never active may have been refused, and --to is not compared.
+            let own: [ArtifactNotice] = notices.filter { $0.name == name }
+            let last: ArtifactNotice? = own.max { $0.publishedMillis < $1.publishedMillis }
+            let wasActive: Bool = deploys.machine.unusedUpload(beside: now) == nil
+            let offered: [ArtifactDigest?] = now.before + [wasActive ? last?.digest : nil]
+            let others = own.filter { $0.digest != now.digest && offered.contains($0.digest) }
                 .map { hexText($0.digest.bytes).prefix(12) }.joined(separator: ", ")
             throw Refused(
                 .conflict,
-                (now.revert == nil ? "" : "The voters have already rolled \(name) back. ")
-                    + (target == nil
-                        ? "No earlier version of \(name) is available."
-                        : "Another rollback would remove the version that stayed active.")
+                obstacle
                     + (others.isEmpty
                         ? "" : " `quell fn rollback \(name) --to DIGEST` takes any of: \(others).")
-                    + (deploys.isBuiltIn(name)
-                        ? " `quell fn rm \(name)` switches to the built-in function." : "")
+                    + (target == nil ? " `quell fn rm \(name)` deactivates the function." : "")
             )
         }
         return try propose(name, .goBack(target), by: asker, exchange)
+    }
+
+    /// Why a rollback that names no version is refused; nil if it may go to `target`.
+    private func obstacle(toRollingBack now: Activation, to target: ArtifactDigest?) -> String? {
+        let none: String = "No earlier version of \(now.name) is available."
+        let removal: String = "A rollback would remove the version that stayed active."
+        if now.revert != nil {
+            return "The voters have already rolled \(now.name) back. "
+                + (target == nil ? none : removal)
+        }
+        // Only a first page goes back to the built-in function, which has none of a rule's denials.
+        let isFirstPage: Bool = deploys.isBuiltIn(now.name) && !now.isRule && now.before.isEmpty
+        guard target != nil || isFirstPage else { return none }
+        return deploys.machine.unusedUpload(beside: now).map { upload in
+            "The last upload of \(now.name), \(hexText(upload.bytes).prefix(12)), is not known to "
+                + "have become active, so there is no deploy to undo."
+                + (target.map { " The previous version is \(hexText($0.bytes).prefix(12))." } ?? "")
+        }
     }
 
     /// Has no version of a function serve; what did comes back with a rollback or a deploy.
@@ -208,24 +228,33 @@ extension AdminService {
             try refuseTaken(by: name, digest, isBack: isBack)
         }
         try refuseOtherCallers(of: name, digest, proposal, by: asker)
+        let earlier: [ArtifactDigest] = catalog.activation(of: name)?.activation.before ?? []
+        if let digest, !(isBack && earlier.contains(digest)),
+            let grants = deploys.grants(of: digest), let refusal = variableRefusal(name, grants)
+        {
+            throw Refused(.conflict, refusal)
+        }
         if requiresSecrets, let grants = digest.flatMap(deploys.grants(of:)),
             let refusal = secretRefusal(name, grants)
         {
             throw Refused(.conflict, refusal)
         }
-        if asker.keepsGrant {
+        let leavesGrant: Bool = leavesGrant(of: name, proposal, for: digest)
+        guard asker.isAdmin || !leavesGrant else { throw Refused.grantNeedsAdmin }
+        var mover: FunctionAsker = asker
+        mover.keepsGrant = asker.keepsGrant && leavesGrant
+        if mover.keepsGrant {
             // Without a new lease, this node could carry over a grant that was just withdrawn.
             let known: (activation: Activation, generation: UInt64)? = catalog.activation(of: name)
-            let target: ArtifactDigest? = proposal == .endTrial ? known?.activation.digest : digest
             return try whenFresh(exchange, by: nil) { service in
                 guard service.catalog.activation(of: name)?.generation == known?.generation else {
                     throw Refused(.conflict, RolloutRefusal.raced.words)
                 }
-                _ = try service.carriedGrant(of: name, to: target)
-                service.deploys.ask(name, proposal, by: asker, for: exchange)
+                _ = try service.carriedGrant(of: name, to: digest)
+                service.deploys.ask(name, proposal, by: mover, for: exchange)
             }
         }
-        deploys.ask(name, proposal, by: asker, for: exchange)
+        deploys.ask(name, proposal, by: mover, for: exchange)
         return .later
     }
 
@@ -271,8 +300,8 @@ extension AdminService {
         }
         do {
             var settings = [(asker.granted(whole, after: before?.activation), final: false)]
-            if asker.keepsGrant {
-                settings.append((try carriedGrant(of: whole.name, to: whole.digest), final: false))
+            if asker.keepsGrant, let grant = try carriedGrant(of: whole.name, to: whole.digest) {
+                settings.append((grant, final: false))
             }
             _ = try set(settings, signedBy: asker.signer, exchange, reply)
         } catch {

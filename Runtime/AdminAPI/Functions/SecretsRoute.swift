@@ -17,10 +17,7 @@ extension AdminService {
     /// The names; never a value, nor a part or the length of one.
     func secrets(_ call: Call, into answer: inout HTTPAnswer) throws {
         let place = try place(parameter(call, "tenant"))
-        let known =
-            place.id == .everybody
-            ? catalog.sharedSecrets : catalog.tenant(place.id)?.secrets ?? [:]
-        list("secrets", known.keys.sorted(), into: &answer) { name, json in
+        list("secrets", secrets(at: place).keys.sorted(), into: &answer) { name, json in
             json.field("tenant", place.name)
             json.field("name", name)
         }
@@ -89,12 +86,19 @@ extension AdminService {
             )
         }
         let users: [String] = users(ofSecret: name, of: place.id == .everybody ? nil : place.name)
+        if secrets(at: place)[name] != nil {
+            try refuseRemoval(of: "The secret \(name)", usedBy: users, call)
+        }
         return try set(
             [(setting, final: false)],
             by: admin,
             exchange,
             SecretPlace.reply(name, place, "deleted", usedBy: users)
         )
+    }
+
+    private func secrets(at place: SecretPlace) -> [String: [UInt8]] {
+        place.id == .everybody ? catalog.sharedSecrets : catalog.tenant(place.id)?.secrets ?? [:]
     }
 
     private func place(_ tenant: String) throws -> SecretPlace {

@@ -148,13 +148,6 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let body = try call.json()
-        if role == nil, ["role", "scopes"].contains(where: { body[$0]?.isNull == false }) {
-            throw Refused(
-                .badRequest,
-                "This route adds only full admin keys, so nothing was changed. For a key with a "
-                    + "role, use POST /v1/admin-keys/restricted."
-            )
-        }
         let name = try body.required("name")
         try named { () throws(AddressError) in try Names.validate(name) }
         let key = try hexBytes(try body.required("public_key"), count: 32, "public_key")

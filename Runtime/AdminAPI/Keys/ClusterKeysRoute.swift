@@ -72,7 +72,7 @@ extension AdminService {
         let cutNanos = Clock.kernelNanoseconds() + 3 * Limits.keyFileNanos
         return try whenFresh(exchange, by: admin, isPatient: true) { service in
             let cuts = isLeaked && Clock.kernelNanoseconds() >= cutNanos
-            try service.retire(id, cuts: cuts, by: admin, exchange)
+            try service.retire(id, isLeaked: isLeaked, cuts: cuts, by: admin, exchange)
         }
     }
 
@@ -116,6 +116,7 @@ extension AdminService {
 
     private func retire(
         _ id: UInt64,
+        isLeaked: Bool,
         cuts: Bool,
         by admin: AdminKey,
         _ exchange: Exchange
@@ -143,7 +144,8 @@ extension AdminService {
             json.field("id", hexText(id))
             json.texts("lacking", lacking)
         }
-        let setting = Setting.clusterKey(id: id, usedMillis: 0, sealed: [])
+        let millis: UInt64 = keys.leakedMillis[id] ?? (isLeaked ? nextLinkSecretMillis : 0)
+        let setting = Setting.clusterKey(id: id, usedMillis: millis, sealed: [])
         _ = try set([(setting, final: true)], by: admin, exchange, reply)
     }
 

@@ -28,15 +28,28 @@ extension AdminService {
         }
     }
 
+    /// The IDs of the valid link secrets that existed when a leaked cluster key was retired.
+    var leakedLinkSecrets: [String] {
+        guard let leak: UInt64 = catalog.clusterKeys.leakedMillis.values.max() else { return [] }
+        return catalog.linkSecrets.filter { !$0.isRetired && $0.createdMillis <= leak }
+            .map { hexText($0.id) }
+    }
+
+    /// The current time, but later than every link secret and leak, even if clocks differ.
+    var nextLinkSecretMillis: UInt64 {
+        let known: [UInt64] =
+            catalog.linkSecrets.map(\.createdMillis) + catalog.clusterKeys.leakedMillis.values
+        return min(max(now().wallMillis, (known.max() ?? 0) + 1), Cluster.Limits.keyMillisEnd - 1)
+    }
+
     func addLinkSecret(by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
         guard catalog.linkSecrets.count < Limits.linkSecretsCount else {
             let most: Int = Limits.linkSecretsCount
             throw Refused(.conflict, "This cluster has reached the limit of \(most) link secrets.")
         }
-        let latest = catalog.linkSecrets.last?.createdMillis ?? 0
         let made = KnownLinkSecret(
             id: .random(in: 1 ... .max),
-            createdMillis: min(max(now().wallMillis, latest + 1), Cluster.Limits.keyMillisEnd - 1),
+            createdMillis: nextLinkSecretMillis,
             isBackedUp: false,
             isRetired: false,
             secret: .random()

@@ -56,11 +56,12 @@ extension AdminService {
         _ = try customer(named: body.required("tenant"))
         let scopes: KeyScopes = try body.keyScopes()
         try require(role, covers: scopes)
-        // Without the option, the new key would read the cluster's state, which the role cannot.
-        guard scopes.isDisjoint(with: [.view, .support]) || body["tenant_only"]?.bool == true else {
+        // Any other console key would read the cluster's state, which the role cannot.
+        guard scopes.isDisjoint(with: [.view, .support]) || body["tenant_only"]?.bool != false
+        else {
             throw Refused.role(
-                "can issue `view` and `support` keys only with `tenant_only` (--tenant-only)",
-                "Add that option"
+                "can issue `view` and `support` keys only if they are tenant-only",
+                "Leave out --no-tenant-only, or `tenant_only`"
             )
         }
     }

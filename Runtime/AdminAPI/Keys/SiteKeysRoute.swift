@@ -8,6 +8,7 @@ import Address
 import Cluster
 import NodeAPI
 import NodeCatalog
+import NodeConfig
 import Servers
 import Suppression
 import Token
@@ -47,6 +48,13 @@ extension AdminService {
         }
         guard catalog.siteKeys.values.count(where: { !$0.isRevoked }) < Cluster.Limits.siteKeysCount
         else { throw Refused(.conflict, "There are too many site keys; revoke an unused one.") }
+        guard mayServeSites else {
+            throw Refused(
+                .conflict,
+                "No node accepts sites. Set `site_listen` on the voters or replicas that the site "
+                    + "will use, and restart them one at a time."
+            )
+        }
         let id: UInt32 = unusedSiteKeyID()
         let (file, secrets): (SiteKeyFile, [UInt8]) = SiteKeyFile.random(id: id)
         let sealed: [UInt8] = try clusterSecret().seal(secrets, for: .siteKey, register: register)
@@ -62,6 +70,13 @@ extension AdminService {
             SiteKey(name: name, id: id, tenants: tenants, sealed: sealed)
         )
         return try set([(setting, final: false)], by: admin, exchange, .key(reply, hash: sealed))
+    }
+
+    /// Whether some member has `site_listen`; one that has not reported may have it.
+    private var mayServeSites: Bool {
+        let lacking: Set<String> = Set(profiles.filter { !$0.mayServeSites }.map(\.name))
+        return config.profile.mayServeSites
+            || cluster.knownPeers.contains { !$0.state.isGone && !lacking.contains($0.name) }
     }
 
     func endSiteKey(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {

@@ -19,16 +19,22 @@ extension Viewer {
             .consent, .preferences, .setPreferences, .recipients:
             return
         default:
-            throw Refused(.forbidden, "This key is tenant-only, so it cannot read cluster state.")
+            throw Refused(
+                .forbidden,
+                "This key is tenant-only, so it cannot read cluster state. "
+                    + "That needs a key created with --no-tenant-only."
+            )
         }
     }
 }
 
 extension AdminService {
-    /// Reads and validates `tenant_only` in a request for a new API key.
+    /// Reads and validates `tenant_only` for a new API key; a console key has it by default.
     func asksForTenantOnly(_ body: JSONValue, _ scopes: KeyScopes) throws -> Bool {
+        let isConsoleKey: Bool = !scopes.isDisjoint(with: [.view, .support])
+        guard body["tenant_only"]?.isNull == false else { return isConsoleKey }
         guard try body.flag("tenant_only") else { return false }
-        guard !scopes.isDisjoint(with: [.view, .support]) else {
+        guard isConsoleKey else {
             throw Refused(.badRequest, "A tenant-only key needs the scope view or support.")
         }
         return true

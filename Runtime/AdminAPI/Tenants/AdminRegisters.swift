@@ -134,6 +134,7 @@ extension AdminService {
         let id = try named { () throws(AddressError) in
             try Names.streamID(of: tenant.id, name)
         }
+        let makesEssential: Bool = try body.flag("essential")
         if let known = tenant.streams.first(where: { $0.id == id }) {
             if state(of: TenantItem(tenant.id, id)) == .restorable, known.streamClass != streamClass
             {
@@ -151,9 +152,14 @@ extension AdminService {
                         + "changed."
                 )
             }
+        } else {
+            try NewStream.requireChoices(
+                name: name,
+                streamClass: try body.optional("class"),
+                isEssential: body["essential"]?.bool
+            )
         }
         let setting = Setting.stream(tenant.id, id, name: name, streamClass: streamClass)
-        let makesEssential: Bool = try body.flag("essential")
         // Only `POST /v1/essential` removes the setting, which exposes password resets.
         let isEssential: Bool = makesEssential || tenant.settings.essentialStreams.contains(id)
         var more: [(Setting, final: Bool)] = []
@@ -209,8 +215,10 @@ extension AdminService {
         let id = try named { () throws(AddressError) in
             try Names.topicID(of: tenant.id, in: stream.id, name)
         }
-        if let known = stream.topics.first(where: { $0.id == id }) {
-            try refuseOther(text(known.name) == name, "topic")
+        let known: KnownTopic? = stream.topics.first { $0.id == id }
+        if let known { try refuseOther(text(known.name) == name, "topic") }
+        if known?.isDeleted != false, tenant.kind(of: stream) == .essential {
+            throw Refused.topicOfEssentialStream
         }
         return try add(.topic(tenant.id, stream.id, id, name: name), request) { json in
             json.field("tenant", text(tenant.name))

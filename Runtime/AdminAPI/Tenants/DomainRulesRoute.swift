@@ -23,7 +23,6 @@ extension AdminService {
         into answer: inout HTTPAnswer
     ) throws -> Disposition {
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: ["tenant", "domain_rules"])
         let tenant: KnownTenant = try tenant(named: body.required("tenant"))
         guard let isWanted = body["domain_rules"]?.bool else {
             throw Refused(.badRequest, "`domain_rules` must be true or false.")

@@ -14,7 +14,6 @@ extension AdminService {
     func setKeyLimits(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition
     {
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: ["tenant", "name", "expires", "rate_limit"])
         let tenantName: String = try body.required("tenant")
         let owner: TenantID = try keyOwner(named: tenantName)
         let name: String = try body.required("name")

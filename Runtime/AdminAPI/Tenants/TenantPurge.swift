@@ -25,7 +25,6 @@ extension AdminService {
     /// Waits for a lease, because another node may have restored the tenant.
     func purgeTenant(_ call: Call, by admin: AdminKey, _ exchange: Exchange) throws -> Disposition {
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: ["tenant", "now", "dry_run"])
         let name: String = try body.required("tenant")
         let id: TenantID = try named { () throws(AddressError) in try Names.tenantID(name) }
         let (isEarly, isDry): (Bool, Bool) = (try body.flag("now"), try body.flag("dry_run"))

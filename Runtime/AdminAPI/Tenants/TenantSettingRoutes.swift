@@ -29,7 +29,6 @@ extension AdminService {
         _ exchange: Exchange
     ) throws -> Disposition {
         let body: JSONValue = try call.json()
-        if let fields = setting.setOperation.onlyFields { try body.refuseOthers(than: fields) }
         let tenant: KnownTenant = try tenant(named: body.required("tenant"))
         var request = SettingRequest(body)
         request.current = tenant.settings

@@ -42,7 +42,7 @@ const functionsLink = () => make("a", { href: "#functions" }, "Open Functions");
 function problems(status, isHealthy) {
   const urgent = [
     "cache_lost", "function_failing", "function_overload", "grant_inactive", "log_stalled",
-    "key_file_stalled", "dns",
+    "key_file_stalled", "dns", "damage_found", "site_revoked",
   ];
   const found = status.findings.filter((one) => one.kind !== "advice")
     .concat(status.notes.filter((one) => urgent.includes(one.cause)))
@@ -75,7 +75,8 @@ function ownNode({ lease, holds, role, region, marks, owed, backup }) {
 }
 
 function membersTable(members, { peers = [], findings = [] }, caches) {
-  return table(["Node", "Region", "Zone", "Role", "State", "Round trip", "Writes behind"],
+  return table(
+    ["Node", "Region", "Zone", "Role", "State", "Round trip", "Writes behind", "Last equal"],
     members.map((one) => {
       const own = findings.filter(({ node }) => node === one.name);
       const isHeard = isReporting(one, findings, caches);
@@ -85,6 +86,7 @@ function membersTable(members, { peers = [], findings = [] }, caches) {
           : own.some(({ kind }) => kind === "bad") ? bad("alive, with a problem") : good("alive"),
         isHeard && one.rtt_ms !== null ? `${one.rtt_ms.toFixed(1)} ms` : null,
         peers.find(({ name }) => name === one.name)?.behind,
+        time(peers.find(({ name, last_equal }) => name === one.name && last_equal)?.last_equal),
       ];
     }));
 }

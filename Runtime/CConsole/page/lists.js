@@ -32,13 +32,13 @@ async function lists() {
 /** One tenant's section of the page. */
 async function listsOf(tenant) {
   const found = await settled(streamsAndTopics(tenant));
-  const add = (path, text, members) => make("form", {
+  const add = (path, text, members, complete = (body) => body) => make("form", {
     onsubmit: (event) => {
       event.preventDefault();
       /** @type {Record<string, FormDataEntryValue>} */
       const body = { tenant, ...Object.fromEntries(new FormData(event.target)) };
       attempt(async () => {
-        await ask("POST", path, {}, body);
+        await ask("POST", path, {}, complete(body));
         const renewed = await listsOf(tenant);
         section.replaceWith(renewed);
         renewed.querySelector("h2").focus({ preventScroll: true });
@@ -54,12 +54,21 @@ async function listsOf(tenant) {
     isAdmin() && streams.length > 0 ? add("v1/topics", "New topic",
       [field("In stream", select("stream", streams.map((one) => one.name)))]) : null,
     isAdmin() ? add("v1/streams", "New stream",
-      [field("Class", select("class", ["marketing", "transactional"]))]) : null,
+      [field("Class", select("class", Object.keys(STREAM_KINDS)))],
+      (body) => ({ ...body, ...STREAM_KINDS[body.class] })) : null,
   ];
   const section = make("section", { "aria-label": tenant },
     make("h2", { tabindex: "-1" }, tenant), sectionOf(found, content));
   return section;
 }
+
+/** The choices for a new stream, with their fields in the request. */
+const STREAM_KINDS = {
+  // The default is no choice, so that the node refuses it for a stream named `transactional`.
+  marketing: { class: null },
+  "transactional, essential": { class: "transactional", essential: true },
+  "transactional, optional": { class: "transactional", essential: false },
+};
 
 /** A tenant's streams and topics, without the deleted ones. */
 async function streamsAndTopics(tenant) {

@@ -114,6 +114,8 @@ async function about(tenant, address, result) {
       mayChange() ? make("p", {}, button("Stop or resubscribe", action)) : null,
       sectionOf(decided, ({ content }) => content),
       make("h2", {}, "Suppression records"), sectionOf(records, recordsTable),
+      records.recipient
+        ? make("p", {}, `Recipient hash, for the decision log: ${records.recipient}`) : null,
       make("h2", {}, "History"), sectionOf(past, historyTable),
     ],
   ]));
@@ -168,8 +170,13 @@ async function change(tenant, address, { lists, marks, singles }, result, source
     try {
       // Stops come first, so a failure in between allows no mail that was to be stopped.
       for (const list of chosen.stops) {
-        const { note } = await ask("POST", "v1/suppressions", { tenant }, { address, ...list });
-        done.push(`Stopped: ${scope(list)}.` + (note ? " Transactional mail continues." : ""));
+        try {
+          const { note } = await ask("POST", "v1/suppressions", { tenant }, { address, ...list });
+          done.push(`Stopped: ${scope(list)}.` + (note ? " Transactional mail continues." : ""));
+        } catch (error) {
+          if (error.code !== "essential_stream") throw error;
+          refused.push(`Not stopped: ${scope(list)}. ${error.message}`);
+        }
       }
       for (const one of chosen.singles) {
         const isStopped = chosen.stops.some((list) =>

@@ -1,4 +1,4 @@
-// The Traffic page: this node's requests, objectives and imports.
+// The Traffic page: the fleet's requests, objectives and imports.
 
 /** A bar for each minute, an hour at least; its caption says the same in words. */
 function plot(title, counts, kind = "") {
@@ -44,7 +44,8 @@ async function traffic() {
       "The Deliverability page has your own numbers."), lists];
   }
   return [
-    make("p", {}, "Requests to this node since it started, for up to 24 hours."),
+    make("p", {}, "Requests to all nodes since this node started, for up to 24 hours. " +
+      "A cache node's console shows only its own."),
     make("div", { class: "plots" },
       plot("Opt-outs by link", minutes.clicks), plot("All writes", minutes.acknowledged),
       plot("Refused writes", minutes.refused, "wrong"), plot("Checks allowed", minutes.allowed),

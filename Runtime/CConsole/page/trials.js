@@ -12,10 +12,10 @@ function meaning({ kind, direction }) {
     "changes outcomes";
 }
 
-/** Whether `quell fn deploy --compare` refuses this kind even if a fixture shows it. */
+/** Whether `quell fn deploy` refuses this kind even if a fixture shows it. */
 const isHarmful = ({ direction }) => direction !== "more";
 
-/** Whether stricter outcomes exceed the fifth that `--compare` permits with a fixture. */
+/** Whether stricter outcomes exceed the fifth that a deploy permits with a fixture. */
 function stopsTooMuch({ differences, changed, outcomes }) {
   const stricter = differences.reduce((sum, one) => sum + (isHarmful(one) ? 0 : one.count), 0);
   return Math.min(stricter, changed) * 5 > outcomes;
@@ -125,18 +125,14 @@ function trialNodes(wanted, fleet) {
 }
 
 function trialButtons(wanted, listing, own) {
-  const { name, generation, granted, trial: { kind, digest } } = wanted;
+  const { name, generation, trial: { kind, digest } } = wanted;
   const end = (word, question, path, body, result) => functionButton(own, name, word, question,
     async () => {
       await ask("POST", path, {}, { name, ...body });
       return `The ${kind} of ${name} has ended. ${result}`;
     });
   const version = versionLabel(listing, name, digest);
-  const promotion = [
-    `Version ${version} will handle all requests. `, trialDoubt(wanted),
-    granted && granted !== digest
-      ? " It lacks the grant, so the platform's events will get 503." : "",
-  ];
+  const promotion = [`Version ${version} will handle all requests. `, trialDoubt(wanted)];
   return [
     end("Promote", promotion, "v1/functions/promote", { if_generation: generation },
       `Version ${version} is now active.`),

@@ -29,7 +29,7 @@ function hashNumber(algorithm?: Algorithm): number {
 
 function requireHMAC(algorithm: Algorithm): void {
   if (algorithm === "HMAC" || nameOf(algorithm) === "HMAC") return;
-  fail("NotSupportedError", "the algorithm must be HMAC");
+  fail("NotSupportedError", "the algorithm must be HMAC, or a public key's that the bundle names");
 }
 
 function keyBytes(format: string, key: unknown, hash: number, usages: string[]): Uint8Array {

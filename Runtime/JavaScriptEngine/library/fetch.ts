@@ -4,7 +4,6 @@ import { joined, number } from "./abi";
 import { ArgumentWarnings, statusNumber } from "./arguments";
 import { isPlainBytes } from "./encoding";
 import { Pair } from "./fields";
-import { Html } from "./html";
 import { ORIGIN, Request, Response } from "./http";
 import { requireFinishedJobs, waitUntil } from "./jobs";
 import { Begun, decode, encode, natives, promiseOf } from "./natives";
@@ -27,7 +26,8 @@ const REASONS = [
   "erasure", "pause"];
 const SUBSCRIPTIONS = ["unknown", "subscribed", "stopped"];
 const FEEDBACK_BYTES = 1024;
-const UNDO_TOKEN = new Html("<undo-token-of-this-answer/>");
+/** No template library escapes this text. engine.c replaces it with the node's placeholder. */
+const UNDO_TOKEN = "quell0undo0token0placeholder";
 
 function reasonCode(reason: string): number {
   const code = REASONS.indexOf(reason);

@@ -1,6 +1,6 @@
 // Request and Response, as the Fetch standard defines them, with whole bodies in place of streams.
 
-import { copyOf, isPlainBytes, withoutBOM } from "./encoding";
+import { copyOf, isPlainBytes, percentEncode, withoutBOM } from "./encoding";
 import { FieldsInit, FormData, Headers, Pair, parseQuery, URLSearchParams } from "./fields";
 import { Html } from "./html";
 import { decode, encode, natives } from "./natives";
@@ -157,7 +157,7 @@ export class Response extends Body {
 
   static redirect(url: string | URL, status = 302): Response {
     if (![301, 302, 303, 307, 308].includes(status)) throw new RangeError("not a redirect status");
-    const location = String(url).replace(/[^!-~]+/g, encodeURI);
+    const location = percentEncode(String(url), /[^!-~]+/g);
     return new Response(null, { status, headers: { location } });
   }
 

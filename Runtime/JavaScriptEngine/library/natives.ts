@@ -56,6 +56,7 @@ interface Natives {
   canonicalAddress(bytes: Uint8Array): string | undefined;
   random(): number;
   hash(algorithm: number, bytes: Bytes, key?: Uint8Array): ArrayBuffer;
+  verify(algorithm: number, key: Bytes, signature: Bytes, message: Bytes): boolean;
   classifyBounce(status: Uint8Array, diagnostic: Uint8Array, address: Uint8Array): number;
   tableMethod(name: string, wantsValue: boolean): (key: unknown) => unknown;
   /** Checks a script's default export, and returns what answers requests of its kind. */

@@ -110,7 +110,7 @@ final class BounceProbation {
                     drafts,
                     policy: .strict,
                     waiter: .nobody,
-                    standing: node.standing(drafts, offersUndo: false),
+                    standing: node.standing(of: drafts),
                     actor: domain.raw
                 )
             } catch { node.log.warning("hard bounces could not be put on probation", error) }

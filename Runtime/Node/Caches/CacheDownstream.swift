@@ -33,6 +33,9 @@ final class CacheDownstream {
     private var away = ReadingsAway()
     /// Links that had a part of the registers in this turn, and may have the next in another.
     private var fed: [PeerLinkID] = []
+    /// The site key of each site's write that has no answer yet, and how many each key has.
+    private var siteWrites: [UInt64: UInt32] = [:]
+    private var siteWritesCounts: [UInt32: Int] = [:]
 
     init(on node: NodeLoop) {
         self.node = node
@@ -51,13 +54,13 @@ final class CacheDownstream {
                 wanted[digest] = generation
             }
         }
-        let own: [ArtifactNotice] = node.deploys.machine.notices.filter { wanted[$0.digest] != nil }
+        let all: Rollout = node.deploys.machine
+        let own: [ArtifactNotice] = all.notices.filter { wanted[$0.digest] != nil }
         return reports.values.compactMap { whole in
             var report: CacheReport = whole
             report.versions = own.compactMap { notice in
-                guard node.catalog.deploys(to: whole.node, function: notice.name) else {
-                    return nil
-                }
+                guard node.catalog.deploys(to: whole.node, version: notice.digest, in: all)
+                else { return nil }
                 if let told = whole.versions.first(where: { $0.digest == notice.digest }) {
                     return told.generation == wanted[notice.digest] ? nil : told
                 }
@@ -136,6 +139,9 @@ final class CacheDownstream {
     /// Hands an event to the machine and carries out what follows; what comes of that waits for its
     /// end.
     func step(_ event: HolderEvent) {
+        if case .wrote(let number, _) = event, let key = siteWrites.removeValue(forKey: number) {
+            siteWritesCounts[key, default: 0] -= 1
+        }
         events.append(event)
         guard events.count == 1 else { return }
         var effects: [HolderEffect] = []
@@ -156,11 +162,27 @@ final class CacheDownstream {
         case .write(let number, let write, let isAgain):
             guard let link = machine.link(ofWrite: number).map({ PeerLinkID($0) }), link.isOfSite
             else { return request(write, isAgain: isAgain, number: number) }
-            guard let stored: HandedWrite = node.sites?.stored(write, from: link) else {
-                return node.answer(.guest(number), .busy)
-            }
+            guard let stored: HandedWrite = node.sites?.stored(write, from: link),
+                takesPlace(for: number, of: link)
+            else { return node.answer(.guest(number), .busy) }
             request(stored, isAgain: isAgain, number: number)
         }
+    }
+
+    /// A site may have one more waiting write only while more places are free than it has.
+    private func takesPlace(for number: UInt64, of link: PeerLinkID) -> Bool {
+        let free: Int = Cluster.Limits.waitingWritesCount - node.core.waitingCount
+        guard let key: UInt32 = node.sites?.rights(of: link)?.key.id,
+            siteWritesCounts[key, default: 0] < free
+        else { return false }
+        siteWrites[number] = key
+        siteWritesCounts[key, default: 0] += 1
+        return true
+    }
+
+    /// Whether the write with this number came from a site.
+    func isFromSite(write number: UInt64) -> Bool {
+        machine.link(ofWrite: number).map { PeerLinkID($0).isOfSite } ?? false
     }
 
     private func request(_ write: HandedWrite, isAgain: Bool, number: UInt64) {
@@ -177,9 +199,10 @@ final class CacheDownstream {
     private func begin(_ number: UInt64, _ question: GuestQuestion) {
         if nanosLeft > 0, waiting.isEmpty { return events.append(read(number, question)) }
         let now = Clock.bootNanoseconds()
-        guard let loop = away.send(number, question, of: node.doors.count, now: now) else {
-            return waiting.append((number, question))
-        }
+        // On a stopping node, some worker threads may have exited.
+        guard node.ending == nil,
+            let loop = away.send(number, question, of: node.doors.count, now: now)
+        else { return waiting.append((number, question)) }
         node.tell(loop, .read(number, question, node.recentImports))
     }
 
@@ -250,7 +273,9 @@ final class CacheDownstream {
     /// Every message to a cache node passes here; false if the connection did not take it.
     func say(_ message: CacheMessage, over link: PeerLinkID) -> Bool {
         let permitted: CacheMessage? =
-            link.isOfSite ? node.sites?.rights(of: link)?.outgoing(message) : message
+            link.isOfSite
+            ? node.sites?.rights(of: link)?.outgoing(message, functions: node.deploys.machine)
+            : message
         guard let message = permitted else { return false }
         buffer.removeAll(keepingCapacity: true)
         message.encode(into: &buffer)

@@ -168,9 +168,14 @@ final class CacheUpstream: PeerService {
         server?.keepResolved(choice.likely)
     }
 
+    /// The connection that closes once its successor serves.
+    private var retiringLink: PeerLinkID? {
+        choice.retiring.flatMap { server?.link(host: $0.host, port: $0.port) }
+    }
+
     /// Who is linked, as status shows it.
     var peers: [KnownPeer] {
-        (server?.links ?? []).map { link in
+        (server?.links ?? []).filter { $0.id != retiringLink }.map { link in
             KnownPeer(
                 name: String(decoding: link.peer.name, as: UTF8.self),
                 node: link.peer.node,
@@ -234,7 +239,9 @@ final class CacheUpstream: PeerService {
         }
         // A holder that stood still may answer a hello long after it was replaced, and would take
         // the place of a chosen one.
-        for stray in linked.keys where !links.contains(CacheLink(raw: stray.raw)) {
+        let retiring: PeerLinkID? = retiringLink
+        for stray in linked.keys
+        where stray != retiring && !links.contains(CacheLink(raw: stray.raw)) {
             server.end(stray)
         }
         aloneSinceNanos = linked.count > 1 ? nil : aloneSinceNanos ?? now
@@ -247,17 +254,20 @@ final class CacheUpstream: PeerService {
         let count: Int = observe(links, now: now)
         prefer(among: links)
         preferSources(allServe: count == links.count)
+        if let old = choice.retired(serving: count, isConnected: retiring != nil) { hangUp(old) }
         let change = choice.replaced(states, now: now) ?? choice.improved(serving: count, now: now)
         guard let (old, other) = change else { return }
-        if let old {
-            // Its link may stand and prove nothing: a holder that joins, or was damaged.
-            let link = server.link(host: old.host, port: old.port)
-            server.forget(host: old.host, port: old.port)
-            if let link { server.end(link) }
-        }
+        // Its link may stand and prove nothing: a holder that joins, or was damaged.
+        if let old, old != choice.retiring { hangUp(old) }
         do throws(LoopError) {
             try server.dial(host: other.host, port: other.port)
         } catch { node.log.warning("cannot connect to an upstream node; see --join", error) }
+    }
+
+    private func hangUp(_ address: PeerAddress) {
+        let link: PeerLinkID? = server?.link(host: address.host, port: address.port)
+        server?.forget(host: address.host, port: address.port)
+        if let link { server?.end(link) }
     }
 
     /// Tells `choice` about the connection to each dialed address; returns how many serve.
@@ -472,6 +482,7 @@ final class CacheUpstream: PeerService {
                 let now: UInt64 = Clock.bootNanoseconds()
                 if node.config.isSite, let site = part.lazy.compactMap({ SiteProfile($0) }).first {
                     siteTenants = site.tenants.isLimited ? site.tenants : nil
+                    node.deploys.restrict(to: site.tenants)
                 }
                 settings.received(part, isLast: isLast, over: CacheLink(raw: link.raw), now: now)
             }

@@ -3,10 +3,12 @@
 //     a, b, c, d      a and b are linked; b ends ──► 1 s later c is dialed in its place
 //
 // Only a connection shows where a node is. So the first two of the list are dialed, and the worse
-// one makes room for any that may rank higher. That happens only while the other one serves. Nodes
-// rank by distance, then replicas at the head of the list come first, and a hash with this node's
-// ID decides among the nearest, so that cache nodes with one configuration spread out. A node that
-// has failed is left alone for a while, because each move discards cache entries.
+// one makes room for any that may rank higher. That happens only while the other one serves, and
+// the worse one stays connected until its successor serves too.
+//
+// Nodes rank by distance, then replicas at the head of the list come first, and a hash with this
+// node's ID decides among the nearest, so that cache nodes with one configuration spread out. A
+// node that has failed is left alone for a while, because each move discards cache entries.
 //
 // The upstream nodes also send the addresses of all full nodes. The cache node dials those only
 // while `--join` yields fewer than two working nodes.
@@ -58,6 +60,8 @@ struct HolderChoice {
     /// The names of the nodes that the cluster reports as down or not ready.
     var unavailable: Set<String> = []
     private(set) var dialed: [PeerAddress]
+    /// The working address that `improved` has replaced; its connection is still open.
+    private(set) var retiring: PeerAddress?
     private var reserve: [PeerAddress]
     /// The full nodes, by the addresses that the upstream nodes have sent.
     private var learned: [PeerAddress: NodeID] = [:]
@@ -213,12 +217,24 @@ struct HolderChoice {
         else { return nil }
         let rest: UInt64 = restNanos[address] ?? Limits.upstreamReturnNanos
         restNanos[address] = min(2 * rest, Limits.holderRestNanos)
+        retiring = leaving
         return exchange(at, for: next, now)
+    }
+
+    /// Returns the `retiring` address once its connection is to be closed.
+    ///
+    /// - Parameters:
+    ///   - serving: how many of `dialed` can answer now.
+    ///   - isConnected: whether that connection is still open.
+    /// - Returns: nil while it must stay open.
+    mutating func retired(serving: Int, isConnected: Bool) -> PeerAddress? {
+        serving == dialed.count || !isConnected ? retiring.take() : nil
     }
 
     private mutating func exchange(_ at: Int, for next: Int, _ now: UInt64) -> Exchange {
         let old = dialed[at]
         dialed[at] = reserve.remove(at: next)
+        if dialed[at] == retiring { retiring = nil }
         reserve.append(old)
         downNanos[old] = nil
         downNanos[dialed[at]] = now

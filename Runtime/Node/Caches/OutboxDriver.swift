@@ -90,6 +90,20 @@ final class OutboxDriver {
         node.log.notice("the outbox has opt-outs to resend", ["outbox.count": "\(writes.count)"])
     }
 
+    /// Refuses the start of a full node, which would never send a former cache node's opt-outs.
+    static func requireEmpty(in directory: String) throws {
+        guard let contents: OutboxFile.Contents = try OutboxFile.read(in: directory),
+            !contents.writes.isEmpty || contents.isDamaged
+        else { return }
+        throw NodeFailure.configuration(
+            "\(directory)/\(OutboxFile.name) has opt-outs that only a cache node can send; move "
+                + "the file into the data directory of a new cache node, or of a stopped one that "
+                + "has none, and start that node. If this node has never run as a replica or "
+                + "voter, you can instead run it with `storage_mode: cache` until "
+                + "quell_cache_outbox_entries is 0"
+        )
+    }
+
     /// The entries from the disk that the state machine does not have yet.
     var unloaded: [HandedWrite] { found?.writes ?? [] }
 

@@ -31,6 +31,9 @@ final class SiteService: PeerService {
     private var connections: [PeerLinkID: Connection] = [:]
     /// The permitted writes since this node started, by the site's name.
     private var writesCounts: [String: UInt64] = [:]
+    private var waiting: SiteWriteQueue<(link: PeerLinkID, write: CacheMessage)> = SiteWriteQueue()
+    /// The time that this turn has spent on writes.
+    private var spentNanos: UInt64 = 0
     private var faultsCount: Int = 0
     private var strangers: Strangers = Strangers()
 
@@ -40,7 +43,13 @@ final class SiteService: PeerService {
         let now: UInt64 = Clock.bootNanoseconds()
         settings = SiteSettings(startedNanos: now)
         let all: Signatories = node.signatories
-        _ = settings.update(all.believed.keys, from: all, node.catalog, nowNanos: now)
+        _ = settings.update(
+            all.believed.keys,
+            from: all,
+            node.catalog,
+            functions: node.deploys.machine,
+            nowNanos: now
+        )
         var identity: PeerIdentity = node.ownIdentity
         identity.address = []
         var options: PeerOptions = PeerOptions()
@@ -97,8 +106,23 @@ final class SiteService: PeerService {
             guard let id: TenantID = PurgeOrders.owner(ofSetting: name) else { continue }
             names.formUnion(catalog.registers(of: .tenant(id)).map(\.name))
         }
-        let now: UInt64 = Clock.bootNanoseconds()
-        send(settings.update(names, from: node.signatories, catalog, nowNanos: now))
+        update(names)
+    }
+
+    /// Reconsiders which sites get a function's activation, after one of its versions has arrived.
+    func versionArrived(of name: String) {
+        update([Setting.function(Activation(name: name, digest: nil, previous: nil)).registerName])
+    }
+
+    private func update(_ names: Set<[UInt8]>) {
+        let changes: SiteSettings.Changes = settings.update(
+            names,
+            from: node.signatories,
+            node.catalog,
+            functions: node.deploys.machine,
+            nowNanos: Clock.bootNanoseconds()
+        )
+        send(changes)
     }
 
     /// Takes a lease that `LeaseGate.admitToContact` has passed.
@@ -117,6 +141,7 @@ final class SiteService: PeerService {
         let active: [UInt32: KnownSiteKey] = node.catalog.siteKeys.filter { !$0.value.isRevoked }
         guard active != keys else { return }
         keys = active
+        waiting.keep(keys: Set(active.keys))
         let secrets: [UInt32: SiteSecret] = active.compactMapValues { known in
             let name: [UInt8] = SiteKey.registerName(of: known.key.name)
             guard let bytes = try? secret.open(known.key.sealed, for: .siteKey, register: name)
@@ -171,7 +196,7 @@ final class SiteService: PeerService {
         let isPermitted: Bool =
             PeerNotice.isNotice(frame)
             ? take(try? PeerNotice(decoding: frame), connection, link)
-            : take(try? CacheMessage(decoding: frame), connection.rights, link)
+            : take(try? CacheMessage(decoding: frame), bytes: frame.count, connection.rights, link)
         guard !isPermitted else { return }
         server?.end(link)
         noteFault("a site sent a message that its key does not permit", connection.rights)
@@ -181,18 +206,33 @@ final class SiteService: PeerService {
         guard let notice else { return false }
         let verdict: SiteVerdict<PeerNotice> = connection.rights.judge(
             notice,
-            from: connection.sender
+            from: connection.sender,
+            functions: node.deploys.machine,
+            installed: node.deploys.installedNames
         ) { node.catalog.key(principal: $0)?.tenant }
         if case .pass(let permitted) = verdict { node.notices.take(permitted, over: link) }
         return verdict != .close
     }
 
-    private func take(_ message: CacheMessage?, _ rights: SiteRights, _ link: PeerLinkID) -> Bool {
+    private func take(
+        _ message: CacheMessage?,
+        bytes: Int,
+        _ rights: SiteRights,
+        _ link: PeerLinkID
+    ) -> Bool {
         guard let message else { return false }
-        switch rights.judge(message, function: { node.deploys.machine.function(of: $0) }) {
+        switch rights.judge(message, functions: node.deploys.machine) {
         case .pass(let permitted):
-            if case .write = permitted { writesCounts[rights.key.name, default: 0] += 1 }
-            node.guests.take(permitted, over: link)
+            guard case .write(let write, _) = permitted else {
+                node.guests.take(permitted, over: link)
+                break
+            }
+            writesCounts[rights.key.name, default: 0] += 1
+            if waiting.isEmpty, spentNanos < Limits.guestNanosPerTurn {
+                submit(permitted, over: link)
+            } else if !waiting.add((link, permitted), bytes: bytes, of: rights.key.id) {
+                _ = node.guests.say(.written(write.id, .refused(.busy), []), over: link)
+            }
         case .refuse(let id):
             _ = node.guests.say(.written(id, .refused(.busy), []), over: link)
             noteFault("a site sent a write that its key does not permit", rights)
@@ -200,6 +240,21 @@ final class SiteService: PeerService {
         case .close: return false
         }
         return true
+    }
+
+    private func submit(_ write: CacheMessage, over link: PeerLinkID) {
+        let start: UInt64 = Clock.bootNanoseconds()
+        node.guests.take(write, over: link)
+        spentNanos += Clock.bootNanoseconds() - start
+    }
+
+    /// Submits waiting writes while this turn has time; true if some are left.
+    func turn() -> Bool {
+        while spentNanos < Limits.guestNanosPerTurn, let (link, write) = waiting.next() {
+            submit(write, over: link)
+        }
+        spentNanos = 0
+        return !waiting.isEmpty
     }
 
     private func noteFault(_ text: StaticString, _ rights: SiteRights) {

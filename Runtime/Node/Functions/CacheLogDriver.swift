@@ -51,7 +51,9 @@ final class CacheLogDriver {
             let name: String = String(decoding: peer.name, as: UTF8.self)
             targets[peer.node] = (link, CacheLog(name: name, id: peer.node.raw))
         }
-        targets = targets.filter { node.catalog.deploys(to: $0.key, function: name) }
+        targets = targets.filter {
+            node.catalog.deploys(to: $0.key, function: name, in: node.deploys.machine)
+        }
         guard !targets.isEmpty else { return unanswered.append(exchange) }
         var logs: [CacheLog] = []
         for (id, target) in targets {
@@ -98,7 +100,7 @@ final class CacheLogDriver {
             return send(logOf: name, number: number, over: link)
         }
         guard let cache = caches.first(where: { $0.value.node == id })?.key,
-            node.catalog.deploys(to: id, function: name)
+            node.catalog.deploys(to: id, function: name, in: node.deploys.machine)
         else { return }
         ask(id, over: cache, for: name) { [unowned self] entries in
             if let entries { _ = send(.log(number: number, entries), over: link) }

@@ -24,7 +24,7 @@ enum FunctionJob: Sendable {
     /// Look at what a peer sent, then the same.
     case take(ArtifactDigest, publishedMillis: UInt64, [UInt8], from: NodeID)
     /// Verify, compile and try.
-    case prepare(ArtifactDigest, [UInt8], trusted: [[UInt8]])
+    case prepare(ArtifactDigest, [UInt8], trusted: [[UInt8]], isDeployed: Bool)
     /// Write down what there is and what runs.
     case note([ArtifactNotice], [String: RunningVersion], dropped: [ArtifactDigest])
     /// Compare the files with these bytes, and write again those that differ.
@@ -86,8 +86,8 @@ final class FunctionThread: Sendable {
                 result = keep(known == bytes ? known ?? bytes : bytes, notice)
             case .take(let digest, let millis, let bytes, let from):
                 result = take(digest, millis, bytes, from)
-            case .prepare(let digest, let bytes, let trusted):
-                result = prepare(digest, bytes, trusted, &workshop)
+            case .prepare(let digest, let bytes, let trusted, let isDeployed):
+                result = prepare(digest, bytes, trusted, isDeployed, &workshop)
             case .note(let notices, let running, let dropped):
                 result = note(notices, running, dropped)
                 list = shelf.list
@@ -134,6 +134,7 @@ final class FunctionThread: Sendable {
         _ digest: ArtifactDigest,
         _ bytes: [UInt8],
         _ trusted: [[UInt8]],
+        _ isDeployed: Bool,
         _ workshop: inout Workshop?
     ) -> FunctionResult {
         do throws(LoadError) {
@@ -142,7 +143,7 @@ final class FunctionThread: Sendable {
             let place: Workshop
             if let workshop { place = workshop } else { place = try Workshop(settings) }
             workshop = place
-            let version = try place.version(of: artifact)
+            let version = try place.version(of: artifact, isDeployed: isDeployed)
             #if FAULTS
                 FaultPoint.compiled.reach()
             #endif

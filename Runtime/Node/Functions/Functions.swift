@@ -108,7 +108,7 @@ extension FunctionStart {
                 } else {
                     workshop = try Workshop(settings)
                 }
-                let version = try workshop.version(of: artifact)
+                let version = try workshop.version(of: artifact, isDeployed: true)
                 versions[digest] = version
                 set(name, version, running.generation, workshop)
             } catch {

@@ -30,6 +30,8 @@ import WorkerCore
 enum RolloutOutcome {
     /// An artifact is on the disk; these have published it.
     case published(ArtifactNotice, [Exchange])
+    /// The machine has taken an artifact of this function.
+    case arrived(String)
     /// It could not be kept, and why.
     case unpublished([Exchange], why: String)
     /// A majority would run it: the register is to say so, in the name of whoever asked.
@@ -97,6 +99,8 @@ final class RolloutDoor: FunctionDeployments {
     private var knownCatalog: Catalog?
     private var knownLease: UInt64?
     private let isCache: Bool
+    /// On a site: the tenants of the key that it has last connected with.
+    private var siteTenants: SiteTenants?
     /// What the counts of a version were when it was put on trial.
     private var baselines: [ArtifactDigest: TrialBaseline] = [:]
     /// Until when a starting node waits for the active versions; nil before it can answer checks.
@@ -145,8 +149,34 @@ final class RolloutDoor: FunctionDeployments {
     func open(_ peers: PeerDoor, tell: @escaping (RolloutOutcome) -> Void) {
         self.peers = peers
         self.tell = tell
-        for notice in found { step(.kept(notice)) }
+        for notice in found { keep(notice) }
     }
+
+    private func keep(_ found: ArtifactNotice) {
+        var notice: ArtifactNotice = found
+        notice.owner = labels[notice.digest]?.owner
+        step(.kept(notice))
+        tell(.arrived(notice.name))
+    }
+
+    /// On a site: deletes the versions that its key does not cover, now and when they arrive.
+    func restrict(to tenants: SiteTenants) {
+        guard tenants != siteTenants else { return }
+        siteTenants = tenants
+        dropUncovered(besides: [])
+    }
+
+    private func dropUncovered(besides known: Set<ArtifactDigest>) {
+        guard let siteTenants else { return }
+        let found: [ArtifactDigest] = machine.notices.map(\.digest).filter { digest in
+            let owner: TenantID? = machine.owner(ofVersion: digest).flatMap(catalog.tenantID)
+            return owner.map { !siteTenants.contains($0) } ?? false
+        }
+        step(.uncovered(known.union(found)))
+    }
+
+    /// The functions that this node has without a deploy.
+    var installedNames: Set<String> { Set(first.states.map(\.name)) }
 
     /// Ends the functions' thread after what it has.
     func close() {
@@ -384,7 +414,7 @@ final class RolloutDoor: FunctionDeployments {
                 || $0.activation.trial?.digest == digest
         }
         let trusted = isNamed ? catalog.deployers.map(\.publicKey) : catalog.trustedDeployers
-        if !thread.post(.prepare(digest, file, trusted: trusted)) {
+        if !thread.post(.prepare(digest, file, trusted: trusted, isDeployed: isNamed)) {
             step(.prepared(digest, failure: "too many function operations are queued"))
         }
     }
@@ -395,7 +425,8 @@ final class RolloutDoor: FunctionDeployments {
         case .kept(let notice, let bytes):
             hold(bytes, notice.digest)
             mustNote = true
-            step(.kept(notice))
+            keep(notice)
+            dropUncovered(besides: machine.uncovered)
             // It came from a peer that does not have the order yet.
             if purgedOwner(of: notice.name) != nil { removeErasedFunctions() }
             let waiting = publishing.removeValue(forKey: notice.digest) ?? []
@@ -711,6 +742,7 @@ extension NodeLoop {
         switch outcome {
         case .published(let notice, let exchanges):
             for exchange in exchanges { adminService.published(notice, exchange) }
+        case .arrived(let name): sites?.versionArrived(of: name)
         case .unpublished(let exchanges, let why):
             for exchange in exchanges {
                 complete(exchange) {

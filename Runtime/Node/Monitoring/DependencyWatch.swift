@@ -11,6 +11,7 @@ final class DependencyWatch {
     private unowned let node: NodeLoop
     private var log: StallDetector = StallDetector(limitTicks: Limits.stalledTicks)
     private var accessLog: StallDetector = StallDetector(limitTicks: Limits.stalledTicks)
+    private var decisionLog: StallDetector = StallDetector(limitTicks: Limits.stalledTicks)
     private var keyFile: StallDetector = StallDetector(limitTicks: Limits.stalledTicks)
     /// The lost lines that the log has reported.
     private var reportedCount: Int = 0
@@ -25,6 +26,7 @@ final class DependencyWatch {
         [
             ("log", log.isStalled || node.log.queue.isFailing),
             ("access_log", accessLog.isStalled),
+            ("decision_log", decisionLog.isStalled),
             ("cluster_key", keyFile.isStalled),
             // Kubernetes deletes the name of a pod that is gone, which is no fault of DNS.
             ("dns", unresolved.contains { $0.isUnanswered || $0.isConnected }),
@@ -37,7 +39,7 @@ final class DependencyWatch {
     var findings: [HealthFinding] {
         let name: String = node.config.name
         var found: [HealthFinding] = []
-        if log.isStalled || accessLog.isStalled || node.log.queue.isFailing {
+        if [log, accessLog, decisionLog].contains(where: \.isStalled) || node.log.queue.isFailing {
             let problem: String = "\(name) cannot write its log, and drops what it cannot buffer"
             let next: String = "check the log collector, or the file system of the log"
             found.append(HealthFinding(.note, "log_stalled", node: name, problem, next: next))
@@ -61,6 +63,8 @@ final class DependencyWatch {
         let (own, access): (LogQueue, LogQueue) = (node.log.queue, node.live.requests.queue)
         log.tick(progress: own.writesCount, hasWork: !own.isEmpty)
         accessLog.tick(progress: access.writesCount, hasWork: !access.isEmpty)
+        let decided: LogQueue = node.live.decisions.queue
+        decisionLog.tick(progress: decided.writesCount, hasWork: !decided.isEmpty)
         let wasStalled: Bool = keyFile.isStalled
         keyFile.tick(progress: node.keyDesk.watched.readsCount, hasWork: true)
         if keyFile.isStalled, !wasStalled {

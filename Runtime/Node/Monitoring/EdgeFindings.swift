@@ -14,8 +14,7 @@ extension NodeLoop {
     /// This node's own findings of these kinds.
     var edgeFindings: [HealthFinding] {
         overdueRules.map(overdueFinding) + olderCaches + olderReleases
-            + (holders.map { outboxFindings($0) + upstream($0) } ?? [])
-            + (unsentOutbox.map { [$0] } ?? []) + transfers
+            + (holders.map { outboxFindings($0) + upstream($0) } ?? []) + transfers
     }
 
     /// The notes about writes that do not arrive, and about a function that arrives slowly.
@@ -35,25 +34,6 @@ extension NodeLoop {
             found.append(finding(.note, "function_arriving", problem, next: next))
         }
         return found
-    }
-
-    /// Once at startup: logs an outbox that is left from this directory's time as a cache node.
-    func reportUnsentOutbox() {
-        hasUnsentOutbox = !config.isCache
-        guard let found: HealthFinding = unsentOutbox else { return hasUnsentOutbox = false }
-        log.warning("an outbox is not being sent", ["cause": found.problem, "help": found.next])
-    }
-
-    private var unsentOutbox: HealthFinding? {
-        let path: String = config.dataDirectory + "/" + OutboxFile.name
-        guard hasUnsentOutbox, FileManager.default.fileExists(atPath: path) else { return nil }
-        return finding(
-            .note,
-            "outbox_unsent",
-            "\(config.name) is not a cache node, so the opt-outs in \(path) are not in effect",
-            next: "move the file into the data directory of a stopped cache node that has no "
-                + "outbox.mdb, and start that node"
-        )
     }
 
     /// Cache nodes are no members, so only this finding tells `upgrade finalize` about them.

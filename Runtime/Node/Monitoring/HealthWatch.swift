@@ -70,7 +70,25 @@ final class HealthWatch {
         if ticks.isMultiple(of: Limits.advanceCheckTicks) {
             node.progress.checkAdvance(held: node.core.held)
         }
+        observeFullNodes()
         ticks += 1
+    }
+
+    private func observeFullNodes() {
+        var (voting, ready): (Set<UInt64>, Set<UInt64>) = ([], [])
+        for link in links where link.peer.holdsAll {
+            guard let report: HealthReport = node.notices.health(over: link.id) else { continue }
+            if node.voters.slot(of: link.peer.node) != nil {
+                guard report.votingGeneration != 0 else { continue }
+                voting.insert(link.id.raw)
+            }
+            let isReady: Bool = !report.findings.contains {
+                $0.cause == "not_ready" && $0.node.utf8.elementsEqual(link.peer.name)
+            }
+            if isReady { ready.insert(link.id.raw) }
+        }
+        let now: RunningTime = node.now().running
+        drain.observe(voting: voting, ready: ready, hasCaches: node.hasGuests, at: now)
     }
 
     /// The report for other members.
@@ -123,8 +141,9 @@ final class HealthWatch {
     /// Whether this node may stop; after a yes to a drained voter, no other voter counts on it.
     func askToStop() -> StopAnswer {
         let (before, now): (DrainState, RunningTime) = (drain.state, node.now().running)
-        let calls: Int = node.doors.reduce(0) { $0 + $1.metrics.queuedCalls.now }
+        let calls: Int = node.queuedCallsCount
         if node.config.isCache { return drain.delaying(.notVoting, forCalls: calls, at: now) }
+        observeFullNodes()
         let health = ClusterHealth(voters: node.voters, members: members(with: peerReports))
         let answer: StopAnswer =
             drain.asked(of: node.identity.nodeID, in: health, queuedCalls: calls, at: now)
@@ -178,7 +197,7 @@ final class HealthWatch {
         examineConfiguration(add)
         examineBackups(add)
         examineWork(add)
-        return found + node.edgeFindings + node.dependencies.findings
+        return found + node.edgeFindings + node.dependencies.findings + node.desk.journal.findings
     }
 
     /// Takes the kind, the cause, the problem and the next step.
@@ -403,6 +422,14 @@ final class HealthWatch {
                     + "last ten minutes, and callers left without an answer"
                 let next: String = "make the function faster, or add nodes or `worker_threads`"
                 add(.note, "function_overload", problem, next)
+            }
+            if let fixture: String = state.version?.changedFixtures.first {
+                let problem: String =
+                    "function \(state.name) on \(name) is active, but its fixture \(fixture) "
+                    + "fails with this release's JavaScript engine"
+                let next: String =
+                    "run `quell fn test`, correct the function or the fixture, and deploy it"
+                add(.warning, "fixture_changed", problem, next)
             }
             guard let why: String = state.problem else { continue }
             let problem: String = "function \(state.name) on \(name): \(why)"

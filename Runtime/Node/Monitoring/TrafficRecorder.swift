@@ -1,4 +1,4 @@
-// Samples the node's counters once a minute, for the console's traffic charts.
+// Samples the counters of all nodes once a minute, for the console's traffic charts.
 
 import AdminAPI
 import Cluster
@@ -15,6 +15,12 @@ final class TrafficRecorder {
 
     /// Brings the minutes up to now.
     func noteTraffic() {
+        let totals = ownTotals.merging(node.notices.traffic.others, uniquingKeysWith: +)
+        traffic.note(totals, atNanos: Clock.bootNanoseconds())
+    }
+
+    /// What this node has served since its start.
+    var ownTotals: [TrafficHistory.Series: UInt64] {
         var totals: [TrafficHistory.Series: UInt64] = [:]
         // Bad is what Deploy/monitoring/objectives.yml says.
         let faults: [Refusal] = [
@@ -38,7 +44,7 @@ final class TrafficRecorder {
             // 2^20 us are 1.05 s.
             if bucket > 20 { totals[.late, default: 0] += count }
         }
-        traffic.note(totals, atNanos: Clock.bootNanoseconds())
+        return totals
     }
 
     /// Counts the rows of a list that is shown here, whichever node took it.

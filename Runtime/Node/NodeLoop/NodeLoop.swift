@@ -84,8 +84,6 @@ final class NodeLoop: Turn {
     let deploys: RolloutDoor
     /// Links to the nodes that keep marks, where this one keeps none.
     private(set) var holders: CacheUpstream?
-    /// A full node found a cache node's outbox in its data directory at startup.
-    var hasUnsentOutbox: Bool = false
     /// The backup that is made here, if any.
     private(set) lazy var backups = BackupDriver(on: self)
     /// Cache nodes that ask this one.
@@ -166,7 +164,7 @@ final class NodeLoop: Turn {
     private(set) lazy var clocks: ClockWatch = ClockWatch(on: self)
     private(set) lazy var upgrade: UpgradeDriver = UpgradeDriver(on: self)
     private var drained: Set<Int> = []
-    private var drainDeadlineNanos: UInt64?
+    private var stopDeadline: StopDeadline?
     private var lastTickNanos: UInt64 = 0
     /// Why the node must end; nil while it is well.
     private(set) var ending: Ending?
@@ -278,14 +276,8 @@ final class NodeLoop: Turn {
         ) { [unowned self] in tick() }
         if let key = catalog.sketchKey { store.adopt(key) }
         if catalog.registers.isEmpty { founder.bootstrap() }
-        if !config.hasPublicURL, !config.join.isEmpty {
-            log.warning(
-                "links created here point to this node only; set public_url as on other nodes"
-            )
-        }
         joiner.begin()
         lifeBegins()
-        reportUnsentOutbox()
         witnesses.begin()
         deploys.open(peers) { [unowned self] in deployed($0) }
         loop.run()
@@ -321,6 +313,7 @@ final class NodeLoop: Turn {
         peers.serveReady()
         holders?.serveReady()
         handover.server?.serveReady()
+        if sites?.turn() == true { loop.again() }
         if hasGuests, guests.turn() { loop.again() }
         if peers.isEvicted { reviewLease() }
         witnesses.accuseIfUpheld()
@@ -375,6 +368,8 @@ final class NodeLoop: Turn {
     func complete(_ exchange: Exchange, _ body: (inout HTTPAnswer) -> Void) {
         _ = admin?.complete(exchange, body)
     }
+
+    func isLocal(_ exchange: Exchange) -> Bool { admin?.isLocal(exchange) ?? false }
 
     func isAbandoned(_ exchange: Exchange) -> Bool {
         admin?.isAbandoned(exchange, afterMillis: AdminAPI.Limits.abandonedMillis) ?? true
@@ -852,7 +847,7 @@ final class NodeLoop: Turn {
         metrics.stalenessMillis.set(staleness.map { Int($0 / 1_000_000) } ?? -1)
         tryDisk(now: now)
         publishReadiness()
-        if let drainDeadlineNanos, Clock.kernelNanoseconds() >= drainDeadlineNanos { finish() }
+        finishIfOverdue()
         if now >= leaves.farewellNanos ?? .max { end(.signal) }
     }
 
@@ -878,10 +873,24 @@ final class NodeLoop: Turn {
         ending = why
         if why == .signal { notices.reports.announceStop() }
         publishReadiness()
-        drainDeadlineNanos = Clock.kernelNanoseconds() + Cluster.Limits.stopNanos
+        stopDeadline = StopDeadline(nowNanos: Clock.kernelNanoseconds())
         for door in doors { _ = door.mailbox.post(.drain) }
         admin?.drain()
         if why != .signal { peers.drain() }
+    }
+
+    /// The function calls that wait on all worker threads.
+    var queuedCallsCount: Int { doors.reduce(0) { $0 + $1.metrics.queuedCalls.now } }
+
+    private func finishIfOverdue() {
+        // A node that has failed could not store what the calls write.
+        let calls: Int = ending == .signal ? queuedCallsCount : 0
+        let now: UInt64 = Clock.kernelNanoseconds()
+        guard stopDeadline?.hasPassed(nowNanos: now, queuedCalls: calls) == true else { return }
+        if queuedCallsCount > 0 {
+            log.warning("queued function calls did not run", ["calls": "\(queuedCallsCount)"])
+        }
+        finish()
     }
 
     private func finishIfDrained() {

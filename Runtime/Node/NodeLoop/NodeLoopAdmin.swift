@@ -112,6 +112,8 @@ extension NodeLoop: NodeMonitor {
 
     var stateBytes: Int { store.stateBytes }
 
+    func reportedFormat(of node: NodeID) -> UInt16? { notices.traffic.reports[node]?.format }
+
     func currentTraffic() -> TrafficHistory {
         recorder.noteTraffic()
         return recorder.traffic

@@ -12,15 +12,24 @@ import Suppression
 
 extension NodeLoop {
     /// The drafts of one request, without the expiry of a soft bounce that reaches its count.
-    func withRepeatedBounces(_ drafts: [Draft]) -> [Draft] {
+    func withRepeatedBounces(_ drafts: [Draft], _ planner: inout WritePlanner) -> [Draft] {
         // The records do not show the request's own earlier bounces yet.
         var earlier: [Person: [SuppressingDot]] = [:]
-        return drafts.map { withRepeatedBounces($0, &earlier) }
+        var stored: [Person: [StoredBounces]?] = [:]
+        return drafts.map { draft in
+            withRepeatedBounces(draft, &earlier) { person in
+                if let known: [StoredBounces]? = stored[person] { return known }
+                let found: [StoredBounces]? = try storedBounces(in: planner.records(of: person))
+                stored[person] = .some(found)
+                return found
+            }
+        }
     }
 
     private func withRepeatedBounces(
         _ draft: Draft,
-        _ earlier: inout [Person: [SuppressingDot]]
+        _ earlier: inout [Person: [SuppressingDot]],
+        stored: (Person) throws -> [StoredBounces]?
     ) -> Draft {
         guard case .suppress(let key, let source, let expires, let resolution) = draft,
             key.reason == .softBounce,
@@ -35,8 +44,10 @@ extension NodeLoop {
         )
         defer { earlier[key.person, default: []].append(unwritten) }
         do {
-            guard let history = try bounceHistory(of: key, with: earlier[key.person] ?? []),
-                rule.isReached(byBounceExpiring: expires, nowSeconds: seconds, after: history)
+            guard let records: [StoredBounces] = try stored(key.person) else { return draft }
+            let history: BounceHistory =
+                bounceHistory(of: key, in: records, with: earlier[key.person] ?? [])
+            guard rule.isReached(byBounceExpiring: expires, nowSeconds: seconds, after: history)
             else { return draft }
             return .suppress(key, source: source, expiresSeconds: 0, resolution)
         } catch {
@@ -45,24 +56,33 @@ extension NodeLoop {
         }
     }
 
-    /// The recipient's soft bounces in every scope; nil if one of their records is damaged.
+    private typealias StoredBounces = (key: MarkKey, mark: Mark, past: RecordPast)
+
+    /// A recipient's records of soft bounces in known scopes; nil if one of them is damaged.
+    private func storedBounces(in known: RecordsByScope?) throws(StorageError) -> [StoredBounces]? {
+        guard let known else { return nil }
+        var found: [StoredBounces] = []
+        for record in known.all.records
+        where record.key.reason == .softBounce && knows(known.all.person.tenant, record.key.scope) {
+            guard let mark: Mark = record.mark else { return nil }
+            found.append((record.key, mark, try view.past(of: record.key)))
+        }
+        return found
+    }
+
+    /// The recipient's soft bounces in every scope.
     ///
     /// Inbound mail stores a bounce for all mail, and the API for the stream that it names. A
     /// consent to any of these records restarts the count.
     private func bounceHistory(
         of key: MarkKey,
+        in records: [StoredBounces],
         with unwritten: [SuppressingDot]
-    ) throws(StorageError) -> BounceHistory? {
-        var records: [(key: MarkKey, mark: Mark?)] = []
-        try view.forEachMark(of: key.person) { other, mark in
-            if other.reason == .softBounce { records.append((other, mark)) }
-        }
+    ) -> BounceHistory {
         var own = Mark()
         var bounces: [SuppressingDot] = unwritten
         var consentTimes: [UInt64] = []
-        for (other, mark) in records {
-            guard let mark else { return nil }
-            let past: RecordPast = try view.past(of: other)
+        for (other, mark, past) in records {
             if other == key { own = mark } else { bounces += mark.suppressions.map(\.datedBounce) }
             bounces += past.suppressions.map(\.suppression).filter { !mark.covers($0.dot) }
             guard !mark.covered.isEmpty else { continue }

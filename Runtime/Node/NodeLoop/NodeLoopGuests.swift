@@ -13,16 +13,30 @@ extension NodeLoop {
     /// Asks the Core for what a cache node has taken, under its click's id.
     func requested(_ write: HandedWrite, isAgain: Bool, number: UInt64) {
         if let refusal = admission.refusal(of: write) { return answer(.guest(number), refusal) }
+        var planner: WritePlanner = newPlanner()
+        if guests.isFromSite(write: number),
+            !planner.hasRoom(forSite: write.drafts, core: core, isKnown: knows)
+        {
+            return answer(.guest(number), .busy)
+        }
+        let drafts: [Draft] = withUndoneImports(merged(withoutVoidAddresses(write)))
+        let starts: [MarkKey: UInt64] = starts(of: write, &planner)
         submit(
-            withUndoneImports(merged(withoutVoidAddresses(write))),
+            drafts,
+            &planner,
             policy: .strict,
             stamp: write.stamp,
             isResent: isAgain,
             offersUndo: write.offersUndo,
             actor: evidence(of: write),
             label: write.label,
-            starts: starts(of: write)
+            starts: starts
         ) { .guest(number, undoable: $0) }
+    }
+
+    /// Whether the catalog has a tenant's stream or topic, deleted or not.
+    func knows(_ tenant: TenantID, _ scope: Scope) -> Bool {
+        catalog.tenant(tenant)?.words(of: scope) != nil
     }
 
     /// The author of a write, or the time of the click if the write was delayed.
@@ -52,15 +66,13 @@ extension NodeLoop {
     }
 
     /// Dates a delayed opt-out by its click, unless a consent came later.
-    private func starts(of write: HandedWrite) -> [MarkKey: UInt64] {
+    private func starts(of write: HandedWrite, _ planner: inout WritePlanner) -> [MarkKey: UInt64] {
         let now: Instant = now()
         guard let millis = write.delayedMillis(arrivingAt: now.wallMillis),
-            let person = write.keys.first?.person
+            let person = write.keys.first?.person, let known = planner.records(of: person)
         else { return [:] }
         do {
-            if try view.records(of: person, now: now).records.contains(where: {
-                $0.mark?.covered.isEmpty != true
-            }) {
+            if known.all.records.contains(where: { $0.mark?.covered.isEmpty != true }) {
                 let consents: [Proof] = try view.proofs(of: person) + view.coming(of: person).proofs
                 if consents.contains(where: { $0.millis >= millis }) { return [:] }
             }

@@ -55,7 +55,8 @@ extension NodeLoop {
         metrics.unseenNanos.set(Int(clamping: progress.unseenNanos(now: now().bootNanos)))
         metrics.receiptsSent.set(progress.receiptsSent)
         metrics.receiptsReceived.set(progress.receiptsReceived)
-        metrics.listeners.droppedLines.set(live.requests.queue.droppedCount)
+        let lostCount: Int = live.requests.queue.droppedCount + live.decisions.queue.droppedCount
+        metrics.listeners.droppedLines.set(lostCount)
         metrics.listeners.droppedLogLines.set(log.queue.droppedCount)
         let states: [(name: String, isFailing: Bool)] = dependencies.states
         metrics.listeners.dependencies.withLock { $0 = states }

@@ -1,12 +1,7 @@
 // The node loop towards callers: what is shed, what is handed to the Core, how a refusal gets back.
 //
-// What stands against somebody at the moment of a write, looked up for the few writes that must
-// know: those whose answer may offer an undo, and suppressions that end by themselves (Cluster's
-// Standing).
-//
-// A mailbox provider's one click is neither, and costs a look-up only if the filter has seen the
-// recipient: a repeated opt-out keeps the time of the first. The node loop sees every change that
-// this node shows, in its own view, and nothing happens between the look-up and the minting.
+// `WritePlanner` decides what the Core must know about a write. The node loop sees every change
+// that this node shows, in its own view, and nothing happens between the look-up and the minting.
 //
 // Large imports go into no overlay (MarkMemory). Their tables know people and scopes, not reasons,
 // so the reasons that are among them are kept here, until the state has them.
@@ -47,8 +42,10 @@ extension NodeLoop {
         if let refusal {
             return answer(.serving(loop: write.loop, write.caller), refusal)
         }
+        var planner: WritePlanner = newPlanner()
         submit(
             write.isBulkUndo ? write.drafts : withUndoneImports(write.drafts),
+            &planner,
             policy: write.policy,
             stamp: write.stamp,
             offersUndo: write.offersUndo,
@@ -76,6 +73,7 @@ extension NodeLoop {
     /// `waiter` gets the indexes of the drafts that the response may offer to undo.
     func submit(
         _ asked: [Draft],
+        _ planner: inout WritePlanner,
         policy: Policy,
         stamp: RequestStamp?,
         isResent: Bool = false,
@@ -98,7 +96,7 @@ extension NodeLoop {
                         firstWrittenAs: dots,
                         isCommitted: fresh == nil,
                         isResent: isResent
-                    ) { try view.markWithExceptions($0) }
+                    ) { try planner.markWithExceptions($0) }
                 }
             } catch {
                 log.error("the state cannot be read", error)
@@ -107,24 +105,18 @@ extension NodeLoop {
         }
         if let domain { probation.nameProbation(of: DomainTag(raw: askedActor), domain) }
         let repeated: [Draft] =
-            asked.contains(where: \.mayEnd) ? withRepeatedBounces(asked) : asked
+            asked.contains(where: \.mayEnd) ? withRepeatedBounces(asked, &planner) : asked
         let (drafts, actor) = probation.judgedBounce(repeated, actor: askedActor)
-        // An opt-out from an outbox has a start, which needs a place in `standing`.
-        let isLate: Bool = !starts.isEmpty && !drafts.contains(where: \.isImport)
-        var standing = self.standing(drafts, offersUndo: offersUndo || isLate)
-        for at in standing.indices where !starts.isEmpty {
-            guard case .suppress(let key, _, _, _) = drafts[at] else { continue }
-            standing[at].exportedSinceMillis = starts[key] ?? 0
-        }
-        let mayUndo: Bool = offersUndo && !drafts.contains(where: endsException)
+        let (standing, undoable): ([Standing], [Int]) =
+            planner.plan(drafts, offersUndo: offersUndo, starts: starts, core: core)
         request(
             drafts,
             policy: policy,
-            waiter: waiter(mayUndo ? core.undoable(drafts, standing) : []),
+            waiter: waiter(undoable),
             stamp: stamp,
             remembered: remembered,
             isUndone: isUndone,
-            standing: countingOnce(drafts, standing),
+            standing: standing,
             actor: actor,
             label: counter.label(label, for: drafts)
         )
@@ -209,71 +201,33 @@ extension NodeLoop {
         guard let note = localAcknowledgments.takeNote() else { return }
         step(.acknowledgedLocally(note))
     }
+}
 
-    // MARK: what stands
+extension NodeLoop: RecordSource {
+    /// The planner of one write.
+    func newPlanner() -> WritePlanner { WritePlanner(self, nowSeconds: now().wallMillis / 1_000) }
 
-    /// What stands under the key of each draft; empty where nothing depends on it.
-    func standing(_ drafts: [Draft], offersUndo: Bool) -> [Standing] {
-        guard offersUndo || drafts.contains(where: { $0.mayEnd || mayRepeat($0) }) else {
-            return []
-        }
-        // The memory of imports drops what the state has. A snapshot from before would lack it.
-        view.endTurn()
-        return drafts.map { draft in
-            guard case .suppress(let key, _, _, _) = draft,
-                offersUndo || draft.mayEnd || mayRepeat(draft)
-            else { return .nothing }
-            do { return try standing(key) } catch {
-                log.warning("a recipient's suppression records cannot be read", error)
-                return .unknown
-            }
+    /// What each draft of an internal write replaces.
+    func standing(of drafts: [Draft]) -> [Standing] {
+        var planner: WritePlanner = newPlanner()
+        return planner.standing(of: drafts)
+    }
+
+    func renewSnapshot() { view.endTurn() }
+
+    func records(of person: Person) -> RecipientRecords? {
+        do { return try view.records(of: person, now: now()) } catch {
+            log.warning("a recipient's suppression records cannot be read", error)
+            return nil
         }
     }
 
-    /// Whether a draft ends an exception, which no undo can restore.
-    ///
-    /// Removing its write ID would also remove the earlier opt-out, and so allow every topic.
-    private func endsException(_ draft: Draft) -> Bool {
-        guard case .suppress(let key, _, _, _) = draft, key.scope.topic == .any else {
-            return false
-        }
-        guard let known = try? view.records(of: key.person, now: now()) else { return true }
-        return !known.exceptionsInEffect(to: key, within: key.scope).isEmpty
+    func mayHaveRecord(_ key: MarkKey) -> Bool {
+        view.memory().filter.hasSeen(key.person, key.scope)
     }
 
-    /// Makes a page's "all mail" button count once, although it also stops the link's own list.
-    ///
-    /// The Core counts a write only if it is shown a record that does not suppress yet. So the
-    /// narrower record is withheld; an opt-out without an expiry needs nothing else from it.
-    private func countingOnce(_ drafts: [Draft], _ standing: [Standing]) -> [Standing] {
-        guard drafts.count > 1 else { return standing }
-        let seconds: UInt64 = now().wallMillis / 1_000
-        func newOptOut(at place: Int) -> Scope? {
-            guard case .suppress(let key, .page, 0, _) = drafts[place], key.reason == .unsubscribe,
-                standing.isEmpty || standing[place].mark?.isSuppressed(atSeconds: seconds) == false
-            else { return nil }
-            return key.scope
-        }
-        guard drafts.indices.contains(where: { newOptOut(at: $0) == .tenant }) else {
-            return standing
-        }
-        return drafts.indices.map { place in
-            if let scope = newOptOut(at: place), scope != .tenant { return .unknown }
-            return standing.isEmpty ? .nothing : standing[place]
-        }
-    }
-
-    /// Whether a draft may repeat an active suppression, whose start it then keeps.
-    private func mayRepeat(_ draft: Draft) -> Bool {
-        guard case .suppress(let key, _, _, _) = draft else { return false }
-        return view.memory().filter.hasSeen(key.person, key.scope)
-    }
-
-    private func standing(_ key: MarkKey) throws(StorageError) -> Standing {
-        let standing = Standing(before: key, in: try view.records(of: key.person, now: now()))
-        guard view.memory().hasSeenRecently(key) else { return standing }
-        // Under another reason it ends nothing of this key's.
-        let isOfKey = recentImports.mayHave(key.reason)
-        return Standing(mark: isOfKey ? nil : standing.mark, isStopped: true)
+    func recentImport(at key: MarkKey) -> RecentImport {
+        guard view.memory().hasSeenRecently(key) else { return .absent }
+        return recentImports.mayHave(key.reason) ? .maybeSameReason : .otherReason
     }
 }

@@ -24,6 +24,7 @@ final class NoticeDriver {
     private unowned let node: NodeLoop
     let cacheLogs: CacheLogDriver
     let reports: FleetDriver
+    let traffic: FleetTraffic
     private let disks: DiskFinding = DiskFinding()
     /// The minute of each key's last use, including keys that this node has yet to receive.
     private var minutes: [UInt64: UInt32] = [:]
@@ -48,6 +49,7 @@ final class NoticeDriver {
         self.node = node
         cacheLogs = CacheLogDriver(on: node)
         reports = FleetDriver(on: node)
+        traffic = FleetTraffic(on: node)
         if let stored = node.identity.keyUses,
             case .keyUses(let uses)? = try? PeerNotice(decoding: stored.span)
         {
@@ -88,6 +90,7 @@ final class NoticeDriver {
         case .fleet(let update)?: reports.received(update, over: link)
         case .shadow(let report, let isRelayed)?:
             reports.shadows.received(report, isRelayed: isRelayed)
+        case .traffic(let report)?: traffic.received(report)
         case .wantNodeLog(let number, let name, let id)?:
             cacheLogs.relay(logOf: name, on: id, number: number, over: link)
         case nil: break
@@ -148,6 +151,7 @@ final class NoticeDriver {
         // Again, because a report can arrive before the activation that it is about.
         passOn(relayedCaches)
         guard node.catalog.clusterID != 0, let server else { return }
+        traffic.round(now: now, over: server)
         let edges: (members: PeerNotice, caches: PeerNotice)? = edgeNotices
         var forCaches: NodeProfile = profile
         if !links.isEmpty {

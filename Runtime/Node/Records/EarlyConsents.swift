@@ -35,9 +35,14 @@ final class EarlyConsents {
         var admission: WriteAdmission = WriteAdmission()
         admission.isOutOfContact = true
         guard admission.refusal(of: drafts, isOptOut: false, isBulkUndo: isBulkUndo) != nil,
-            early.count < Limits.earlyConsentsCount
+            awaitsLease() || node.holders == nil && isEarly(drafts)
         else { return false }
-        return awaitsLease() || node.holders == nil && isEarly(drafts)
+        return Self.hasRoom(for: drafts.last?.tenant, among: early.map { $0.drafts.last?.tenant })
+    }
+
+    /// Whether more places are free than this tenant has; `takers` has a tenant for each taken one.
+    static func hasRoom(for tenant: TenantID?, among takers: [TenantID?]) -> Bool {
+        takers.count { $0 == tenant } < Limits.earlyConsentsCount - takers.count
     }
 
     /// Once a tick: notes how long the lease will last.

@@ -53,6 +53,7 @@ struct Absences {
     func majorityNanos(of voters: VoterSet, own: NodeID?) -> UInt64? {
         var heard: SlotMask = SlotMask()
         if let own, let slot = voters.slot(of: own) { heard.insert(slot) }
+        if voters.isMajority(heard) { return .max }
         for (node, nanos) in waitingNanos.sorted(by: { $0.value > $1.value }) {
             if let slot = voters.slot(of: node) { heard.insert(slot) }
             if voters.isMajority(heard) { return nanos }

@@ -153,6 +153,9 @@ final class BackupDriver: BackupControl {
 
     /// Once a tick.
     func tick(now: UInt64) {
+        if !isWatching, schedule != nil, let history = BackupHistory(node.catalog) {
+            place.follow(history)
+        }
         if uploader == nil, uploads, node.catalog.sketchKey != nil {
             let cluster: UInt64 = node.catalog.clusterID
             uploader = BackupUploader(node.config, place: place, clusterID: cluster, log: node.log)
@@ -300,10 +303,12 @@ final class BackupDriver: BackupControl {
             var place: BackupPlace = place
             place.isUrgent = isUrgent
             guard let lock = node.catalog.recoveryLocks.first, let key = node.catalog.sketchKey,
-                let seal = node.witnesses.witnessSeal
+                let seal = node.witnesses.witnessSeal,
+                let history: BackupHistory = BackupHistory(node.catalog)
             else {
                 throw Refused(.unavailable, "The recovery key is no longer available; try again.")
             }
+            place.follow(history)
             let order = BackupOrder(
                 store: node.store,
                 directory: node.config.dataDirectory,
@@ -312,6 +317,7 @@ final class BackupDriver: BackupControl {
                 parent: parent,
                 secret: try node.adminService.clusterSecret(),
                 clusterID: node.catalog.clusterID,
+                history: history,
                 sketchKey: key,
                 lock: lock,
                 wholeMillis: wholeMillis,

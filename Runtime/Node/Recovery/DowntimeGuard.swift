@@ -45,14 +45,12 @@ struct DowntimeGuard {
     ///   - nowMillis: the wall clock.
     ///   - kernelNanos: `Clock.kernelNanoseconds` at that moment.
     ///   - holds: the configuration's `after_dark`.
-    ///   - isAlone: there is one voter; whoever reboots it answers for it.
     ///   - darkNanos: the configuration's `dark_after`.
     init(
         last: LifeNote?,
         nowMillis: UInt64,
         kernelNanos: UInt64 = 0,
         holds: Bool,
-        isAlone: Bool,
         darkNanos: UInt64 = 600_000_000_000
     ) {
         self.last = last
@@ -64,7 +62,7 @@ struct DowntimeGuard {
         )
         // A restart must find a note that is younger.
         noteNanos = min(NodeShared.Limits.noteNanos, darkNanos / 4)
-        isHeld = holds && downtime.isLong && !isAlone
+        isHeld = holds && downtime.isLong
         recordDowntime()
     }
 

@@ -26,11 +26,13 @@ final class WitnessFileDriver {
         knownEra = era
         thread = WitnessThread(
             file: node.config.witnessFile,
-            dataDirectory: node.config.dataDirectory
+            isDefault: node.config.isWitnessDefault,
+            record: node.config.witnessRecord
         )
         decision = WitnessGuard(
             isRequired: node.config.isWitnessRequired,
-            isNewNode: node.identity.heldSet.isEmpty
+            isNewNode: node.identity.heldSet.isEmpty,
+            isDefault: node.config.isWitnessDefault
         )
         node.setAwaitsWitness(true)
     }
@@ -77,7 +79,14 @@ final class WitnessFileDriver {
         )
     }
 
-    func close() { thread.close() }
+    /// Adds the writes of the last second to the file, because the node is exiting.
+    func close() {
+        let witnesses: Witnesses = node.witnesses
+        if node.lease.current.asOfNanos != nil, witnesses.hearing.isQuiet {
+            thread.request(replacement(adding: witnesses.testimony))
+        }
+        thread.close()
+    }
 
     /// What is wrong with the file, and the next step.
     var finding: (problem: String, next: String)? {
@@ -98,7 +107,13 @@ final class WitnessFileDriver {
         if case .unreadable(let cause)? = status.content {
             return ("\(subject) cannot be read (\(cause))", check)
         }
-        if status.content == .missing, decision.insistsOnFile {
+        if status.content == .missing, node.config.isWitnessDefault, isOverdue {
+            let next: String =
+                "if the node was moved, copy the file from its old place; if the file is lost "
+                + "and the data is the latest, \(accept)"
+            return ("\(subject) is missing, so its data may be an old copy", next)
+        }
+        if status.content == .missing, !node.config.isWitnessDefault, decision.insistsOnFile {
             let step: String = decision.isWaiting ? accept : "run `touch \(path)`"
             return ("\(subject) is missing", mount + step)
         }

@@ -46,6 +46,7 @@ final class RepairDoor: RepairControl {
     /// The store has not finished a pass since it started or last found damage.
     private var isMending = true
     let deep: DeepVerification
+    let journal: RepairJournal
     private var nextNanos: UInt64?
     /// When a damaged node next tries to repair itself.
     private var retryNanos: UInt64 = 0
@@ -59,6 +60,7 @@ final class RepairDoor: RepairControl {
     init(on node: NodeLoop) {
         self.node = node
         deep = DeepVerification(on: node)
+        journal = RepairJournal(on: node)
         isDamaged = node.identity.damage.isOfState
         machine = Repair(own: node.identity.nodeID, isDamaged: isDamaged)
         trust = RepairTrust(held: node.identity.heldSet)
@@ -66,6 +68,8 @@ final class RepairDoor: RepairControl {
     }
 
     var progress: (found: Int, settled: Int) { machine.progress }
+
+    var record: RepairRecord { journal.record }
 
     // MARK: in
 
@@ -194,12 +198,14 @@ final class RepairDoor: RepairControl {
             guard let through = node.merge(rows) else { return }
             merges.removeFirst()
             storing.append((id, through))
+            if isDamaged { journal.mended(rows.count) }
         }
     }
 
     /// Once a tick.
     func tick() {
         step(.ticked)
+        journal.tick()
         mergeNext()
         deep.beginPass()
         goOnRepairing()
@@ -388,6 +394,7 @@ final class RepairDoor: RepairControl {
 
     private func proved(equal peer: NodeID, isAsked: Bool) {
         trust.proved(peer, isAsked: isAsked)
+        journal.comparedEqual(with: peer)
         guard isMendable else { return }
         guard isProved else { return proveOn() }
         endQuarantine("the records match those of other nodes again")

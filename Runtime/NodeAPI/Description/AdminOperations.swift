@@ -14,7 +14,7 @@ extension AdminRoute: DescribedRoutes {
         case .openAPI: .openAPI
         case .metrics:
             Operation(
-                "Get metrics in the Prometheus format; `admin_metrics_auth` requires an admin key.",
+                "Get metrics in the Prometheus format; needs an admin key, except from loopback.",
                 as: "text/plain",
                 .unauthorized,
                 .forbidden,
@@ -93,13 +93,14 @@ extension AdminRoute: DescribedRoutes {
                 answer: .object([
                     "format": .count, "runs": .count, "finalized": .flag,
                     "members": .list(.object(["name": .text, "runs": Shape.count.orNull])),
+                    "caches": .list(.object(["name": .text, "runs": Shape.count.orNull])),
                     "waiting": .list(.object(["name": .text, "title": .text, "format": .count])),
                 ])
             )
         case .finalize:
             Operation(
                 "Finalize an upgrade. Nodes then write the new formats and cannot be downgraded.",
-                json: .object(["action": .words(["finalize"])]),
+                json: .object(["action": .words(["finalize"])], optional: ["force": .flag]),
                 answer: .object(["format": .count]),
                 .conflict
             )
@@ -284,6 +285,7 @@ extension AdminRoute: DescribedRoutes {
                         "whole_until": Shape.time.orNull,
                     ]).orNull,
                     "whole_until": Shape.time.orNull,
+                    "history": Shape.text.orNull,
                     "recovery_keys": .count,
                     "keys": .list(
                         .object(["tenant": Shape.text.orNull, "name": .text, "scopes": .scopes])
@@ -403,9 +405,13 @@ extension AdminRoute: DescribedRoutes {
         case .endPrefix:
             Operation(
                 "Disable all custom function routes under a prefix. It can be allowed again.",
-                query: [Parameter("prefix", .prefix, "The path prefix.", isRequired: true)],
+                query: [
+                    Parameter("prefix", .prefix, "The path prefix.", isRequired: true),
+                    Parameter("force", .flag, "Remove it although an active version uses it."),
+                ],
                 answer: .object(["prefix": .text, "allowed": .flag]),
-                .notFound
+                .notFound,
+                .conflict
             )
         case .deployers:
             Operation(
@@ -503,7 +509,9 @@ extension AdminRoute: DescribedRoutes {
                     ["tenant": .text, "name": .name],
                     optional: [
                         "class": Shape.words(["marketing", "transactional"]).orNull,
-                        "essential": Shape.flag.orNull,
+                        "essential": Shape.flag.orNull.described(
+                            "Required for a new transactional stream."
+                        ),
                     ]
                 ),
                 ["tenant": .text, "name": .text, "id": .text, "class": .text],
@@ -567,12 +575,14 @@ extension AdminRoute: DescribedRoutes {
                 query: [
                     tenant,
                     Parameter("name", .secretName, "The secret's name.", isRequired: true),
+                    Parameter("force", .flag, "Delete it although an active version uses it."),
                 ],
                 answer: .object(
                     ["tenant": .text, "name": .text, "deleted": .flag],
                     optional: ["used_by": .list(.text)]
                 ),
-                .notFound
+                .notFound,
+                .conflict
             )
         default:
             .rows(
@@ -627,7 +637,8 @@ extension Operation {
             json: body,
             answer: .object(answer, optional: ["restored": .flag], alsoOptional: optional),
             .notFound,
-            .conflict
+            .conflict,
+            .unprocessable
         )
     }
 
@@ -784,11 +795,11 @@ extension Shape {
                 "refused": list(object(["address": text, "speaks": text])),
             ]),
             "joining": anyObject.orNull, "restored": anyObject.orNull,
-            "off": anyObject.orNull,
+            "off": anyObject.orNull, "last_damage": time.orNull, "mended": count,
             "peers": list(
                 object([
                     "name": text, "state": text, "rtt_ms": number.orNull, "behind": count,
-                    "cloned": flag,
+                    "cloned": flag, "last_equal": time.orNull,
                 ])
             ),
             "functions": list(function),

@@ -101,6 +101,9 @@ package enum OpenAPI {
     ) -> JSONValue {
         var operation = route.operation(method)
         let stem: String = NamedSchemas.typeName("\(route)")
+        if row.refusesUnknownNames {
+            operation.body = operation.body.map { ($0.type, $0.shape.closed) }
+        }
         operation.body = operation.body.map {
             ($0.type, Shape(json: schemas.referring($0.shape.json, as: stem + "Request")))
         }

@@ -52,13 +52,6 @@ package struct Operation: Sendable {
         self.refusals = refusals
     }
 
-    /// The fields of its JSON body, if it refuses all others.
-    package var onlyFields: [String]? {
-        guard let schema = body.first?.shape.json, schema["additionalProperties"]?.bool == false
-        else { return nil }
-        return schema["properties"]?.members?.map(\.name)
-    }
-
     /// The same operation, marked as one that changes nothing.
     var readOnly: Operation { with { $0.storesNothing = true } }
 

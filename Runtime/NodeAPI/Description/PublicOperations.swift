@@ -19,7 +19,10 @@ extension PublicRoute: DescribedRoutes {
             Operation(
                 "List the suppression records of an address.",
                 query: Parameter.subject,
-                answer: .object(["marks": .list(.mark)], optional: ["domain_marks": .list(.mark)]),
+                answer: .object(
+                    ["marks": .list(.mark), "recipient": .text],
+                    optional: ["domain_marks": .list(.mark)]
+                ),
                 .conflict
             )
         case .history:
@@ -61,7 +64,9 @@ extension PublicRoute: DescribedRoutes {
                 ),
                 answer: .object(
                     ["id": .text, "durability": SenderFields.durability],
-                    optional: ["until": .time, "note": .text, "receipt": .text]
+                    optional: [
+                        "until": .time, "note": .text, "receipt": .text, "all_marketing": .flag,
+                    ]
                 ),
                 .notFound,
                 .conflict,
@@ -378,7 +383,7 @@ extension Operation {
             "text/csv", "text/plain", "application/json", "application/x-ndjson",
             "application/octet-stream",
         ].map { ($0, .text) }
-        $0.partialAnswer = (422, "A row with a valid address was rejected. The others are stored.")
+        $0.partialAnswer = (422, "A valid row was rejected or lacks a reason. The rest is stored.")
     }
 }
 
@@ -474,7 +479,7 @@ extension Shape {
             "refs_left_out": tally, "copy_to_stream": flag, "essential": flag,
             "streams": list(text),
             "domain_rules": count, "before_consent": tally, "resubscribed": tally,
-            "unknown_scopes": tally, "imported_after_consent": tally,
+            "unknown_scopes": tally, "imported_after_consent": tally, "without_reason": tally,
             "tenant_streams": list(object(["name": text, "essential": flag])),
             "expiring": tally, "stops_transactional": tally, "exceptions": tally,
             "objections_accepted": count, "objections_already": count, "objections_skipped": count,

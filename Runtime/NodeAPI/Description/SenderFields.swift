@@ -53,7 +53,8 @@ enum SenderFields {
             + "with DKIM."
     ).named("MailHeaders")
     static let url: Shape = Shape.text.described(
-        "Only for `allow`: this recipient's unsubscribe link, for the footer."
+        "Only for `allow`: this recipient's unsubscribe link, for the footer. Transactional mail "
+            + "gets none from a node without `public_url`."
     )
     static let returnPath: Shape = Shape.text.described(
         "Only for `allow`, and if a mail domain is set: the envelope sender that receives bounces."
@@ -72,7 +73,8 @@ enum SenderFields {
     )
     static let suppressionReason: Shape = Shape.reason.orNull.described(
         "Only `hard_bounce`, `manual`, `legal` and `erasure` stop transactional mail. The default "
-            + "is `unsubscribe`, or `manual` for a transactional stream."
+            + "is `unsubscribe`, or `manual` for a transactional stream. An essential stream "
+            + "needs a reason."
     )
     static let until: Shape = Shape.text.orNull.described(
         "When a `soft_bounce` or `pause` expires. A date without a time means the end of that day "

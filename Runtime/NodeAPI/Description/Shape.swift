@@ -1,8 +1,8 @@
 // What values of the API look like, as JSON Schema (draft 2020-12, which OpenAPI 3.1 speaks).
 //
-// Objects are open: a caller may send members that nobody reads, and has to live with answers that
-// get further ones in a later release. What a shape does say is checked from outside: a test sends
-// values that fit and values that do not, and holds the node to both (test_openapi.py).
+// The objects of responses are open, because a later release may add members. What a shape does say
+// is checked from outside: a test sends values that fit and values that do not, and holds the node
+// to both (test_openapi.py).
 
 import Cluster
 import Suppression
@@ -124,6 +124,18 @@ package struct Shape: Sendable {
     /// The same shape with further keywords.
     func with(_ keywords: KeyValuePairs<String, JSONValue>) -> Shape {
         Shape(json: .object((JSONValue.object(keywords).members ?? []) + (json.members ?? [])))
+    }
+
+    /// The same object, or choice of objects, in which other members are refused.
+    var closed: Shape {
+        if let choices = json["anyOf"]?.array {
+            return Shape(["anyOf": .array(choices.map { Shape(json: $0).closed.json })])
+        }
+        let members: [JSONMember] = (json.members ?? []).map { (member: JSONMember) -> JSONMember in
+            guard member.name == "additionalProperties" else { return member }
+            return JSONMember(name: member.name, value: .bool(false))
+        }
+        return Shape(json: .object(members))
     }
 
     /// This or null.

@@ -56,6 +56,7 @@ extension Operation {
             ),
             "tenants": .list(.object(["name": .text, "public_url": .text])),
             "assumed_forwarders": .list(.text), "console_keys": .count,
+            "leaked_link_secrets": .list(.id),
             "stoppable_streams": .list(.object(["tenant": .text, "name": .text, "class": .text])),
             "essential_with_topics": .list(
                 .object(["tenant": .text, "name": .text, "class": .text])
@@ -86,7 +87,7 @@ extension Operation {
                 "replaces": .list(
                     .object([
                         "digest": .text, "version": .text, "message": .text, "active": .flag,
-                        "same_manifest": .flag,
+                        "same_manifest": .flag, "has_cap": .flag,
                     ])
                 ),
                 "unmet": .list(.unmet), "refusal": Shape.text.orNull,

@@ -21,8 +21,7 @@ extension Operation {
             optional: [
                 "version": SenderFields.observedVersion, "ref": Shape.ref.orNull,
                 "evidence": SenderFields.evidence.orNull, "lift": SenderFields.lift,
-            ],
-            isClosed: true
+            ]
         ),
         answer: .preferences,
         .notFound,
@@ -38,7 +37,8 @@ extension Operation {
             isClosed: true
         ),
         answer: .object(["url": .text, "expires": .time]),
-        .notFound
+        .notFound,
+        .unprocessable
     )
 
     static let managePage = Operation(

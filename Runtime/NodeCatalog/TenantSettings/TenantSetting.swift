@@ -18,7 +18,6 @@ package protocol TenantSetting: Sendable {
     var listedAfter: AdminRoute { get }
     var operationIDs: (get: String, set: String) { get }
     var getOperation: NodeAPI.Operation { get }
-    /// If its body is a closed object, the node refuses other fields.
     var setOperation: NodeAPI.Operation { get }
     var reach: SettingReach { get }
     var file: SettingFileForm { get }

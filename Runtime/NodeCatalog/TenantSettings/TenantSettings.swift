@@ -62,6 +62,11 @@ extension KnownTenant {
         return settings.essentialStreams.contains(stream.id) ? .essential : .transactional
     }
 
+    /// Whether a scope is all of an essential stream.
+    package func isWholeEssential(_ scope: Scope) -> Bool {
+        scope.topic == .any && settings.essentialStreams.contains(scope.stream)
+    }
+
     /// The scope and reason to store for a fact.
     package func resolve(_ fact: ReportedFact, in scope: Scope, isInferred: Bool = false)
         -> Resolved

@@ -65,6 +65,8 @@ package final class NodeMetrics: Sendable {
     package let probations = Gauge()
     /// Campaign counts, which are stored and replicated instead of exported.
     package let counts: CountInbox = CountInbox()
+    /// The places for writes that the worker threads have taken; not exported.
+    package let writePlaces: TakenPlaces = TakenPlaces()
     package let loopLag = Histogram()
     package let failed = Gauge()
     /// Of the file system of the data directory, for who is not root.
@@ -93,6 +95,7 @@ package final class NodeMetrics: Sendable {
     package let repairDamaged = Gauge()
     package let clockOffsetSeconds = Gauge()
     package let verifyAge = Gauge()
+    package let repairCleanAge = Gauge()
     package let corruptionFound = Counter()
     package let joiningLeft = Gauge()
     package let readiness = PublishedReadiness()
@@ -236,6 +239,7 @@ extension MetricsPage {
         page.gauge(.repairUnequal, node.repairUnequal)
         page.gauge(.repairDamaged, node.repairDamaged)
         page.gauge(.clockOffset, node.clockOffsetSeconds)
+        page.gauge(.repairCleanAge, node.repairCleanAge)
         page.gauge(.verifyAge, node.verifyAge)
         page.sum(.corruptionFound, "counter", [node.corruptionFound.total])
         page.gauge(.joiningLeft, node.joiningLeft)

@@ -81,6 +81,7 @@ enum MetricName: String, CaseIterable {
     case repairUnequal = "quell_repair_unequal_peers"
     case repairDamaged = "quell_repair_damaged_state"
     case clockOffset = "quell_clock_offset_seconds"
+    case repairCleanAge = "quell_repair_clean_age_seconds"
     case verifyAge = "quell_verify_age_seconds"
     case corruptionFound = "quell_verify_corruptions_total"
     case joiningLeft = "quell_join_lacking_changes"
@@ -269,6 +270,8 @@ enum MetricName: String, CaseIterable {
                 + "node has no lease and is not a source for other nodes."
         case .clockOffset:
             "Seconds by which this machine's clock is ahead of the voters'; 0 within 5 seconds."
+        case .repairCleanAge:
+            "Seconds since this node last compared equal with a peer; 0 with only one voter."
         case .verifyAge:
             "Seconds since this node last finished verifying all its records, or since its start."
         case .corruptionFound: "Times that this node found corrupt or missing records on its disk."
@@ -345,7 +348,7 @@ enum MetricName: String, CaseIterable {
         case .certificatesFailed: "Whether the TLS files have changed and cannot be used (1 or 0)."
         case .reloadFailed: "Whether the last reload by SIGHUP failed (1 or 0)."
         case .restartKeys: "Configuration keys that the last reload found to need a restart."
-        case .droppedLines: "Access log lines lost because the destination was slow or failed."
+        case .droppedLines: "Access and decision log lines lost to a slow or failed destination."
         case .droppedLogLines: "Lines of the node's log lost because the output was slow or failed."
         case .dependencyFailing: "Whether a log, the cluster key file or DNS fails (1 or 0)."
         case .resident: "Resident memory of the process, including mapped database pages."

@@ -73,6 +73,7 @@ extension View {
         // A checkpointer far behind leaves changes that neither state nor overlay show.
         let isComplete = mayAllow(now)
         var found: [PersonReading] = []
+        var marksCount: Int = 0
         // The rest is asked for again: others wait for this loop.
         for person in people.prefix(Limits.checksPerTurnCount) {
             let imported = imports.keys(of: person, in: memory)
@@ -92,6 +93,8 @@ extension View {
                 isWhole = state == .complete
             }
             found.append(PersonReading(marks: marks, isWhole: isWhole))
+            marksCount += marks.count
+            if marksCount > Cluster.Limits.keyedMarksCount { break }
         }
         return found
     }

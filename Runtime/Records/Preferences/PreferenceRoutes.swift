@@ -70,9 +70,8 @@ package struct PreferenceRoutes {
         var steps: [[Draft]] = []
         do {
             ref = try worker.ref(body)
-            try body.refuseOthers(than: [
-                "address", "stream", "version", "topics", "evidence", "lift", "ref",
-            ])
+            let unknown: Refused? = change.wanted.isEmpty ? call.unknownTopic : call.unknownName
+            if let unknown { throw unknown }
             if let failure { throw failure }
             change = try completed(change, from: body, of: subject.person, tenant)
             if change.wanted.isEmpty {
@@ -90,6 +89,9 @@ package struct PreferenceRoutes {
             failure = worker.retryable(Refused(refused.status, detail, code: refused.code))
             change.wanted = []
             steps = try drafts(nothing, evidence: [])
+        }
+        if failure == nil, change.kind == .essential, change.unwanted.contains(.any) {
+            failure = Refused.essentialStream
         }
         guard !steps.isEmpty else {
             try writeState(of: subject, in: stream, tenant, call, into: &answer)
@@ -109,7 +111,6 @@ package struct PreferenceRoutes {
         throws
     {
         let body: JSONValue = try call.json()
-        try body.refuseOthers(than: ["address", "stream", "ref"])
         let stream = try stream(named: Array(try body.required("stream").utf8), asker.tenant)
         let person: Person = try worker.subject(in: body, asker.tenant).person
         let known: RecipientRecords = try worker.completeRecords(of: person)
@@ -134,9 +135,10 @@ package struct PreferenceRoutes {
             claims.seenRecords = known.writeHashes.filter { keys.contains($0.key) }
         }
         let token: [UInt8] = ManageRoute.prefix + (try asker.tenant.ring.sealManageLink(claims))
+        let url: String = try worker.listUnsubscribe(of: asker.tenant).url(of: token)
         answer.json { json in
             json.beginObject()
-            json.field("url", worker.listUnsubscribe(of: asker.tenant).url(of: token))
+            json.field("url", url)
             json.key("expires")
             json.time(millis: claims.expiresMillis)
             json.endObject()

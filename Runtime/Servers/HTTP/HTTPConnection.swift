@@ -40,7 +40,7 @@ final class HTTPConnection: Connection {
     private var forwarded: PeerKey?
     /// Who sends the body that is collected, as the service has said.
     private var payer: UInt64?
-    /// Whether that body counts toward the process's memory budget.
+    /// Whether that body is a batch, which its route copies and parses.
     private var isBudgeted: Bool = false
     /// Where the pieces of a streamed body wait.
     private var bodyLane: Lane = .request(of: 0)
@@ -81,10 +81,13 @@ final class HTTPConnection: Connection {
                 return
             }
             budget -= 1
+            let owner: Lane? = server.countsWaiting && !hasPeerFinished ? lane.owner : nil
+            if let owner, server.hasManyWaiting(owner) { return refuseCrowding() }
             phase = .serving
             request += 1
             server.counters.requests += 1
             if framing.isAtBody { serveHead() } else { serveOne() }
+            if let owner, phase == .waiting { wait(for: owner) }
         }
         settle()
     }
@@ -106,7 +109,9 @@ final class HTTPConnection: Connection {
 
     /// True if no request may follow the current one.
     var closesAfterAnswer: Bool {
-        !framing.head.keepAlive || server.isDraining || body != .none || framing.isAtBody
+        !framing.head.keepAlive || body != .none || framing.isAtBody
+            // A caller that has left cannot learn that its further requests were not served.
+            || server.isDraining && !hasPeerFinished
             || request >= server.options.requestsPerConnection
             || hasPeerFinished && framing.cursor == input.count || stream.isClosing
     }
@@ -319,9 +324,8 @@ final class HTTPConnection: Connection {
 
     private func hasRoomForBody() -> Bool {
         guard !joinsFullQueue else { return false }
-        let bytes: Int = framing.expectedBytes
-        let copies: Int = isBudgeted ? bytes * Limits.bodyCopiesCount : 0
-        return keeps(bytes, of: payer) && server.reserve(copies, in: &reservation, for: payer ?? 0)
+        let copies: Int = isBudgeted ? Limits.bodyCopiesCount : 1
+        return keeps(framing.expectedBytes, of: payer, copies: copies)
     }
 
     // MARK: what its server and its stream ask

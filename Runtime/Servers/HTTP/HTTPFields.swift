@@ -26,6 +26,8 @@ struct HTTPFields {
     private(set) var forwardedFor = HTTPRange.absent
     /// The lines before it, the first one first: all of them are one list (RFC 9110, 5.3).
     private(set) var forwardedBefore: [HTTPRange] = []
+    /// Whether the request has one of the fields that proxies add.
+    private(set) var isForwarded: Bool = false
 
     /// X-Request-Id.
     private(set) var requestID = HTTPRange.absent
@@ -71,6 +73,10 @@ struct HTTPFields {
         case 15 where isNamed("x-forwarded-for"):
             if forwardedFor.isPresent { forwardedBefore.append(forwardedFor) }
             forwardedFor = value
+            isForwarded = true
+        case 3 where isNamed("via"), 9 where isNamed("forwarded") || isNamed("x-real-ip"),
+            16 where isNamed("x-forwarded-host"), 17 where isNamed("x-forwarded-proto"):
+            isForwarded = true
         case 15 where isNamed("idempotency-key"):
             head.idempotencyKey = once(value, over: head.idempotencyKey)
         case 17 where isNamed("transfer-encoding"):

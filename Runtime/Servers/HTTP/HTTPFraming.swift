@@ -58,6 +58,9 @@ struct HTTPFraming: ~Copyable {
     /// The field X-Forwarded-For of the current request, as `head`.
     var forwardedFor: HTTPRange { unsafe cell.pointee.fields.forwardedFor }
 
+    /// Whether a proxy has forwarded the current request.
+    var isForwarded: Bool { unsafe cell.pointee.fields.isForwarded }
+
     /// X-Request-Id of the current request.
     var requestID: HTTPRange { unsafe cell.pointee.fields.requestID }
 

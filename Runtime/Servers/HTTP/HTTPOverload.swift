@@ -10,7 +10,7 @@ internal import Wire
 public enum OverloadEvent: Sendable {
     /// The caller closed its connection; the call stays in the queue.
     case left
-    /// The call waited too long behind newer ones, and did not run.
+    /// The call waited too long behind newer ones, or too many calls waited; it did not run.
     case refused
     /// The caller had left, and the server needed its connection back; the call did not run.
     case dropped
@@ -20,7 +20,7 @@ extension Server {
     /// Finds the callers that have left, and those that have waited too long.
     ///
     /// - Returns: the bytes that the calls of departed callers hold.
-    final func reviewCalls(keepingDeparted mostCount: Int) -> Int {
+    final func reviewCalls() -> Int {
         let queues: [RequestQueue<Connection>] = backlog.callQueues
         let now: UInt64 = loop.clock.nanoseconds()
         for queue in queues {
@@ -31,20 +31,28 @@ extension Server {
                 (overdue as? HTTPConnection)?.refuseCall()
             }
         }
-        let excess: Int = queues.reduce(0) { $0 + $1.departedCount } - mostCount
-        for _ in 0..<max(excess, 0) {
-            let longest: RequestQueue<Connection>? =
-                queues.max { $0.departedCount < $1.departedCount }
-            let dropped: Connection? = longest?.removeOldestDeparted()
-            (dropped as? HTTPConnection)?.report(.dropped)
-            dropped?.close()
-        }
         var bytes: Int = 0
         for connection in queues.lazy.flatMap(\.departed) {
             connection.leavePeer()
             bytes += connection.kept
         }
         return bytes
+    }
+
+    /// Frees the connections of the longest queues' newest calls, until only so many calls wait.
+    final func refuseCalls(beyond mostCount: Int) {
+        let queues: [RequestQueue<Connection>] = backlog.callQueues
+        let excess: Int = queues.reduce(0) { $0 + $1.count } - mostCount
+        for _ in 0..<max(excess, 0) {
+            let newest: Connection? = queues.max { $0.count < $1.count }?.removeNewest()
+            guard let call = newest as? HTTPConnection else { continue }
+            if call.hasPeerFinished {
+                call.report(.dropped)
+                call.close()
+            } else {
+                call.refuseCall(closes: true)
+            }
+        }
     }
 
     /// The waiting function calls, including those whose callers have left.
@@ -63,20 +71,32 @@ extension HTTPConnection {
         server.service.noteOverload(event, head: framing.head, bytes: bytes.span)
     }
 
-    fileprivate func refuseCall() {
+    fileprivate func refuseCall(closes: Bool = false) {
         guard phase == .ready else { return }
         report(.refused)
         unlist()
+        refuseForLoad(
+            "This function gets more calls than it can run, and did not run this one. "
+                + "Send it again.",
+            closes: closes
+        )
+    }
+
+    /// Refuses a request whose tenant already has its share of the connections.
+    func refuseCrowding() {
+        refuseForLoad(
+            "Too many requests of this tenant are waiting at this node. Send this one again.",
+            closes: true
+        )
+    }
+
+    private func refuseForLoad(_ detail: String, closes: Bool) {
         request += 1
         server.counters.requests += 1
-        let (isLast, bytes): (Bool, [UInt8]) = (closesAfterAnswer, input)
+        let (isLast, bytes): (Bool, [UInt8]) = (closes || closesAfterAnswer, input)
         recordRequest(bytes.span)
         var answer: HTTPAnswer = startAnswer(closes: isLast)
-        answer.retryLater(
-            server.service.busyStatus(head: framing.head, bytes: bytes.span),
-            "This function gets more calls than it can run, and did not run this one. "
-                + "Send it again."
-        )
+        answer.retryLater(server.service.busyStatus(head: framing.head, bytes: bytes.span), detail)
         keep(answer, .answered)
         endExchange(isLast: isLast)
         if phase == .ready { list() }

@@ -1,8 +1,8 @@
 // Request IDs, response counters and the access log of an HTTP connection.
 //
 // Every response passes through `recordResponse`, whichever route wrote it and however late. A
-// request gets an ID only if the access log is on or the client has sent one, so other requests pay
-// for one counter and nothing else.
+// request gets an ID only if a log needs it or the client has sent one, so other requests pay for
+// one counter and nothing else.
 
 internal import EventLoop
 internal import Wire
@@ -13,6 +13,17 @@ struct RequestTrace {
     var method: String = "-"
     var route: String = "-"
     let beganNanos: UInt64 = Clock.bootNanoseconds()
+}
+
+extension HTTPServer {
+    /// The ID of a request that has no response yet, which the response then carries too.
+    package func requestID(of exchange: Exchange) -> String? {
+        guard let connection = connection(of: exchange) as? HTTPConnection, let recorder else {
+            return nil
+        }
+        if connection.trace == nil { connection.trace = RequestTrace(id: recorder.newRequestID()) }
+        return connection.trace?.id
+    }
 }
 
 extension HTTPConnection {

@@ -83,6 +83,11 @@ public final class HTTPServer: Server {
         return reserve(total, in: &connection.reservation, for: tenant)
     }
 
+    /// Whether the caller of a waiting request is still there to read the response.
+    public func hasCaller(_ exchange: Exchange) -> Bool {
+        waiting(exchange)?.hasPeerFinished == false
+    }
+
     /// Ends a streamed answer.
     public func finish(_ exchange: Exchange) { waiting(exchange)?.finish() }
 
@@ -95,6 +100,12 @@ public final class HTTPServer: Server {
     /// Who sends a request: the client where a proxy has named it, else the peer; nil if gone.
     public func peer(of exchange: Exchange) -> PeerKey? {
         connection(of: exchange).flatMap { $0.client ?? $0.place.peer }
+    }
+
+    /// Whether a request comes from loopback, and has no sign that a proxy forwarded it.
+    package func isLocal(_ exchange: Exchange) -> Bool {
+        guard let connection = connection(of: exchange) as? HTTPConnection else { return false }
+        return connection.place.peer?.isLoopback == true && !connection.framing.isForwarded
     }
 
     /// Counts a fault that only the service can see, such as an invalid token, against the peer of

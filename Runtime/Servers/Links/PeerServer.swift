@@ -47,10 +47,10 @@ public final class PeerServer {
     /// A cache node gives up on a distant address after one attempt, so its next attempt there must
     /// not begin with the same key.
     private var nextKeys: [[UInt8]: Int] = [:]
-    var strangers = 0
+    /// The accepted connections that have not proved a key yet, oldest first.
+    var unproved: [PeerLink] = []
     /// Who gets no link any more.
     var evicted: Set<NodeID> = []
-    var strangersOf: [PeerKey: Int] = [:]
     var jitter: SplitMix
     private(set) var isEnding = false
 

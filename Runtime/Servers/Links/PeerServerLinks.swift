@@ -10,20 +10,29 @@ extension PeerServer: ListenerOwner {
     /// Gives an accepted stream a place, or closes it.
     public func listener(_ listener: Listener, accepted stream: Stream) {
         let key = PeerKey(stream.peer.span)
-        let isLocal = key?.isLoopback ?? false
-        let fromThere = key.map { strangersOf[$0, default: 0] } ?? 0
-        guard !isEnding, byID.count < options.links, strangers < options.strangers,
-            isLocal || fromThere < Limits.peerStrangersPerAddress
-        else {
+        guard !isEnding, makeRoom(for: key) else {
             counters.turnedAway += 1
             return stream.close()
         }
         counters.accepted += 1
         counters.open += 1
-        strangers += 1
-        if let key { strangersOf[key] = fromThere + 1 }
         let link = PeerLink(self, nextID(), stream, origin: key)
         byID[link.id] = link
+        unproved.append(link)
+    }
+
+    /// Closes the oldest unfinished handshake if a bound is reached; false if there is none.
+    ///
+    /// Refusing the newest would let clients that stall their handshakes keep all nodes out.
+    private func makeRoom(for key: PeerKey?) -> Bool {
+        let fromThere: [Int] =
+            key?.isLoopback == false ? unproved.indices.filter { unproved[$0].origin == key } : []
+        let isOverShare: Bool = fromThere.count >= Limits.peerStrangersPerAddress
+        guard isOverShare || byID.count >= options.links || unproved.count >= options.strangers
+        else { return true }
+        guard !unproved.isEmpty else { return false }
+        unproved.remove(at: isOverShare ? fromThere[0] : 0).fail(.handshakeTime)
+        return true
     }
 }
 
@@ -146,10 +155,5 @@ extension PeerServer {
         if link.isBuried { byID[link.id] = nil }
     }
 
-    private func admit(_ link: PeerLink) {
-        guard link.dialed == nil else { return }
-        strangers -= 1
-        guard let key = link.origin, let count = strangersOf[key] else { return }
-        strangersOf[key] = count > 1 ? count - 1 : nil
-    }
+    private func admit(_ link: PeerLink) { unproved.removeAll { $0 === link } }
 }

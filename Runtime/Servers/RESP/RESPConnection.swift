@@ -81,6 +81,7 @@ final class RESPConnection: Connection {
         body(&replies)
         precondition(replies.owed == 0, "complete() must give every reply of the run")
         output = replies.finish()
+        reservation = nil
         phase = .ready
         markDirty()
         sendPushes()
@@ -233,6 +234,12 @@ final class RESPConnection: Connection {
         request += 1
         server.counters.batches += 1
         replies.expect(count)
+        guard reserveRun(batch) else {
+            for _ in 0..<count {
+                replies.error("LIMITED this node is near its memory limit; send the command again")
+            }
+            return batch.commands.removeAll(keepingCapacity: true)
+        }
         let before = replies.byteCount
         let disposition = server.service.serve(
             batch: batch,
@@ -244,6 +251,7 @@ final class RESPConnection: Connection {
         switch disposition {
         case .answered:
             precondition(replies.owed == 0, "a service that answered gave every reply")
+            reservation = nil
             if session.principal == nil { beginAuth() }
         case .later:
             precondition(replies.byteCount == before, "a service that answers later writes nothing")
@@ -252,6 +260,17 @@ final class RESPConnection: Connection {
             phase = .waiting
         }
         batch.commands.removeAll(keepingCapacity: true)
+    }
+
+    /// Reserves what a run takes while it waits, in place of its bytes; false if that does not fit.
+    private func reserveRun(_ batch: borrowing RESPBatch) -> Bool {
+        reservation = nil
+        let count: Int = batch.commands.count
+        let words: Int =
+            batch.commands[count - 1].words.upperBound - batch.commands[0].words.lowerBound
+        // Without a name, a set and one address for each command: single checks are never refused.
+        let bytes: Int = (words - 3 * count) * Limits.waitingWordBytes
+        return server.reserve(bytes, in: &reservation, for: session.principal ?? 0)
     }
 
     /// Makes room in the input, lists itself if there may be more to serve, and reads or not.

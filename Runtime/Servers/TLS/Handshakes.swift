@@ -30,9 +30,18 @@ final class Handshakes {
         if order.count > 2 * Limits.handshakesCount {
             order = order.filter { server.connection(of: $0)?.handshake != nil }[...]
         }
-        while count > Limits.handshakesCount, let oldest = order.popFirst() {
-            server.connection(of: oldest)?.abortHandshake(.evicted)
+        if count > Limits.handshakesCount { _ = closeOldest(on: server) }
+    }
+
+    /// Returns false if no handshake is unfinished.
+    func closeOldest(on server: Server) -> Bool {
+        while let oldest = order.popFirst() {
+            guard let connection = server.connection(of: oldest), connection.handshake != nil
+            else { continue }
+            connection.abortHandshake(.evicted)
+            return true
         }
+        return false
     }
 
     /// Passes the results of the handshake threads to their connections.

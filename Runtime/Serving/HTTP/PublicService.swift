@@ -94,7 +94,8 @@ final class PublicService: HTTPService {
         case .function:
             .whole(
                 limit: functions.bodyLimit(functionName(head, bytes), atMost: most, head, bytes),
-                payer: payer
+                payer: payer,
+                isBatch: true
             )
         default: .whole(limit: NodeAPI.Limits.apiBodyBytes, payer: payer)
         }
@@ -419,6 +420,9 @@ final class PublicService: HTTPService {
         case .anybody, .link: break
         case .key where route == .allChanges: _ = try feedKey(head.bearer(in: bytes))
         case .key(let scope, let narrower):
+            if worker.config.isSite, route == .check || route == .prepare {
+                try worker.refuseUnknownKeyAtSite(head.bearer(in: bytes))
+            }
             asker = try authorize(head.bearer(in: bytes), scope, or: narrower)
         case .staging(let scope, let narrower):
             asker = try staging(head, bytes, scope, or: narrower)

@@ -143,6 +143,7 @@ final class ServingLoop: Turn {
         configGeneration = live.generation
         let config: Config = live.config
         for (listener, server) in zip(listeners, servers) { listener.configure(server, config) }
+        worker.decisionLog = config.decisionLog == .off ? nil : live.decisions
     }
 
     /// Creates a listener's server, which may use this many of the process's descriptors.
@@ -150,6 +151,7 @@ final class ServingLoop: Turn {
         var bounds = ServerBounds()
         bounds.connections = connections
         bounds.memory = budget
+        bounds.closesIdleForOthers = listener == .http || listener == .resp
         switch listener {
         case .http:
             var options = HTTPOptions()
@@ -312,11 +314,8 @@ final class ServingLoop: Turn {
         case .drain:
             isDraining = true
             http.feed.followers.isEnding = true
-            if let count = httpServer?.departedCallsCount, count > 0 {
-                live.log.warning(
-                    "stopping while function calls of departed callers wait; some may not run",
-                    ["calls": "\(count)"]
-                )
+            if let count = httpServer?.queuedCallsCount, count > 0 {
+                live.log.notice("stopping after the queued function calls", ["calls": "\(count)"])
             }
             for server in servers { server.drain() }
         }
@@ -352,11 +351,12 @@ final class ServingLoop: Turn {
 
     private func publishCounters() {
         guard let server = httpServer else { return }
+        if isDraining { door.metrics.queuedCalls.set(server.queuedCallsCount) }
         door.metrics.requests.set(server.counters.requests)
         door.metrics.connections.set(server.traffic.open)
         door.metrics.refusedRequests.set(server.counters.refusedInAll)
         door.metrics.crowded.set(servers.map(\.traffic.crowded).reduce(0, +))
-        door.metrics.overMemory.set(server.traffic.overMemory)
+        door.metrics.overMemory.set(servers.map(\.traffic.overMemory).reduce(0, +))
         let turnedAway = servers.map(\.traffic.turnedAwayInAll).reduce(0, +)
         door.metrics.turnedAway.set(turnedAway + server.counters.overBudget)
     }
@@ -410,6 +410,7 @@ final class ServingLoop: Turn {
         door.metrics.departedCalls.set(httpServer?.departedCallsCount ?? 0)
         door.metrics.queuedCalls.set(httpServer?.queuedCallsCount ?? 0)
         worker.watchNodeLoop()
+        worker.decisionLog?.reportOutage()
         door.metrics.busyNanos.set(Int(clamping: Clock.threadNanoseconds()))
     }
 }

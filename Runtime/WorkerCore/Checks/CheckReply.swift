@@ -28,6 +28,8 @@ struct CheckReply {
     private let form: Form
     private let record: CheckRecord?
     private let tagged: TaggedCheck?
+    /// Nil for a preview, and while the decision log is off.
+    var logged: LoggedCheck?
     /// The beginning of a prepared response, with the results that are written so far.
     private var body: [UInt8] = []
     private(set) var writtenCount: Int = 0
@@ -53,12 +55,14 @@ struct CheckReply {
     var hasTimes: Bool { if case .compact = form { false } else { true } }
 
     /// Whether links or counts need the mailbox provider of each address.
-    var needsProviders: Bool { if case .prepared = form { true } else { tagged != nil } }
+    var needsProviders: Bool { isPrepared || tagged != nil }
+
+    private var isPrepared: Bool { if case .prepared = form { true } else { false } }
 
     /// Keeps what the check of the next addresses has read, so that none is read again.
     mutating func append(_ hashed: HashedAddresses) {
         providers += hashed.providers
-        guard case .prepared = form else { return }
+        guard isPrepared || logged != nil else { return }
         if hashedWith?.tenant !== hashed.tenant { hashedWith = (hashed.tenant, queries.count) }
         queries += hashed.queries
     }
@@ -98,8 +102,9 @@ struct CheckReply {
         // A node without the tenant's link keys can still return denials.
         let hasAllows: Bool = verdicts[piece.ranges.indices].contains { $0.0.decision == .allow }
         let tag: TagHash = tagged?.tag ?? .untagged
+        let makesLinks: Bool = try worker.makesLinks(of: tenant, for: place.streamClass)
         var maker: LinkMaker? =
-            hasAllows ? try LinkMaker(worker, tenant, place.scope, tag: tag) : nil
+            hasAllows && makesLinks ? try LinkMaker(worker, tenant, place.scope, tag: tag) : nil
         let firstCurrent: Int = hashedWith.flatMap { $0.tenant === tenant ? $0.first : nil } ?? .max
         let causes: RuleCauses = worker.functions.causes
         piece.each { at, address in
@@ -138,6 +143,7 @@ struct CheckReply {
     ) {
         do { try addResults(verdicts, on: worker) } catch { return answer.refuse(error) }
         worker.countAllows(providers, verdicts, of: tagged)
+        if let logged { worker.log(verdicts, of: logged) { queries[$0] } }
         if verdicts.contains(where: { $0.0.decision == .unknown }) { answer.failure = .unavailable }
         let node: String = worker.config.name
         let causes: RuleCauses = worker.functions.causes
@@ -230,7 +236,7 @@ extension JSONWriter {
             key("not_before")
             time(millis: millis)
         }
-        if let cause = causes[verdict.ruleCause] {
+        if verdict.decision == .deny, let cause = causes[verdict.ruleCause] {
             field("rule", cause.rule)
             field("rule_reason", cause.reason)
         }

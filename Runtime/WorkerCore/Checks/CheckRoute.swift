@@ -62,6 +62,8 @@ extension CheckService {
         guard !question.isPreview else {
             throw Refused(.badRequest, "A preview gets no links; send it to /v1/check.")
         }
+        // Before the check, so that a refused request counts toward no frequency cap.
+        _ = try worker.makesLinks(of: asker.tenant, for: place.streamClass)
         let refs: [[UInt8]]? = try worker.refs(body, count: question.addresses.count)
         let form: CheckReply.Form = .prepared(asker.tenant.id, place, refs: refs)
         return try respond(to: question, call, at: place, as: form, asker, exchange, &answer)
@@ -92,6 +94,9 @@ extension CheckService {
         }
         let addresses = question.addresses
         var reply = CheckReply(addresses, as: form, record: record, tagged: tagged)
+        if worker.decisionLog != nil, !question.isPreview {
+            reply.logged = LoggedCheck(message: question.message, exchange: exchange)
+        }
         guard addresses.count <= reply.pieceCount else {
             guard jobs.hasRoom(for: tenant.id, bytes: reply.expectedBytes, exchange, into: &answer)
             else { return .answered }

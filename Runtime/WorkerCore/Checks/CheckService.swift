@@ -8,6 +8,7 @@
 
 import Cluster
 package import EventLoop
+import FunctionHost
 import FunctionKit
 package import NodeCatalog
 import NodeConfig
@@ -231,6 +232,7 @@ package final class CheckService {
         _ asked: Instant,
         into replies: inout RESPReplies
     ) {
+        worker.log(run, functions.findings)
         let counts = run.answer(functions.postponed, into: &replies)
         recordTime(of: Int(counts.total), since: asked)
         worker.metrics.count(counts)
@@ -286,16 +288,14 @@ package final class CheckService {
             &decisions
         )
         guard cache != nil else { return }
-        for allow in functions.takeCounted() { decisions[allow.index] = .unknown }
+        for allow in functions.takeCounted() {
+            functions.findings.doubt(allow.index, cause: allow.reasons.number(.cap), &decisions)
+        }
     }
 
     /// Replaces a verdict that a rule has changed.
     func follow(_ decision: Decision, at index: Int, _ verdict: inout Verdict) {
         guard decision != verdict.decision else { return }
-        verdict = Verdict(
-            decision: decision,
-            notBeforeMillis: functions.postponed[index],
-            ruleCause: functions.cause(index)
-        )
+        verdict = functions.findings.verdict(decision, at: index)
     }
 }

@@ -37,12 +37,11 @@ package struct CountedAllow {
 /// A run of RESP checks, kept until it can be answered.
 final class KeptChecks {
     var run: PreparedChecks
-    /// When to ask again, in milliseconds since 1970, by place.
-    var postponed: [Int: UInt64]
+    var findings: RuleFindings
 
-    init(_ run: consuming PreparedChecks, _ postponed: [Int: UInt64]) {
+    init(_ run: consuming PreparedChecks, _ findings: RuleFindings) {
         self.run = run
-        self.postponed = postponed
+        self.findings = findings
     }
 }
 
@@ -59,7 +58,7 @@ struct CountedChecks {
         /// A run of commands.
         case resp(Exchange, KeptChecks)
         /// A mail server's question.
-        case mail(Exchange, [(Verdict, isValid: Bool)])
+        case mail(Exchange, LoggedCheck, [(Verdict, isValid: Bool)])
     }
 
     let answer: Answer
@@ -127,7 +126,7 @@ extension CheckService {
         _ exchange: Exchange
     ) -> Bool {
         guard !functions.counted.isEmpty else { return false }
-        let kept: KeptChecks = KeptChecks(PreparedChecks(), functions.postponed)
+        let kept: KeptChecks = KeptChecks(PreparedChecks(), functions.findings)
         swap(&kept.run, &run)
         let allows: [CountedAllow] = functions.takeCounted()
         // The protocol has no room for a message's name.
@@ -229,19 +228,25 @@ extension CheckService {
             loop.again()
         case .resp(let exchange, let kept):
             for (place, verdict) in refused {
-                kept.run.decisions[place] = verdict.decision
-                kept.postponed[place] = verdict.notBeforeMillis
+                _ = kept.findings.deny(
+                    place,
+                    until: verdict.notBeforeMillis,
+                    cause: verdict.ruleCause,
+                    &kept.run.decisions
+                )
             }
             worker.view.confirm(checks.queries, now: now, &kept.run.decisions)
+            worker.log(kept.run, kept.findings)
             var counts = DecisionCounts()
             _ = worker.resp?.complete(exchange) {
-                counts = kept.run.answer(kept.postponed, into: &$0)
+                counts = kept.run.answer(kept.findings.postponed, into: &$0)
             }
             worker.metrics.count(counts)
-        case .mail(let exchange, var verdicts):
+        case .mail(let exchange, let logged, var verdicts):
             for (place, verdict) in refused { verdicts[place].0 = verdict }
             worker.view.confirm(checks.queries, now: now, &verdicts[...])
             tally(verdicts[...])
+            worker.log(verdicts, of: logged) { checks.queries[$0] }
             let word = MailWord(verdicts[0].0, isValid: verdicts[0].isValid, functions.causes)
             worker.mail[.policy]?.complete(exchange, word)
         }

@@ -312,6 +312,7 @@ extension CheckService {
         worker.metrics.checkAnswer.record(nanoseconds: Clock.bootNanoseconds() - asked.bootNanos)
         guard worker.functions.counted.isEmpty else {
             var reply = CheckReply([copy(address)], tagged: tagged)
+            reply.logged = LoggedCheck(exchange: exchange)
             let provider: MailProvider = worker.scratch.provider
             reply.append(
                 HashedAddresses(queries: [query], providers: [provider], tenant: asker.tenant)
@@ -334,6 +335,9 @@ extension CheckService {
         var counts: DecisionCounts = DecisionCounts()
         counts.add(verdict.decision)
         worker.metrics.count(counts)
+        if verdict.isLogged, worker.decisionLog != nil {
+            worker.log([(verdict, true)], of: LoggedCheck(exchange: exchange)) { _ in query }
+        }
         let staleness: UInt64? =
             if let hit { hit.stalenessNanos } else { worker.view.stalenessNanos(now: asked) }
         if verdict.decision == .unknown { answer.failure = .unavailable }

@@ -14,7 +14,7 @@ import Token
 struct PreparedMessage {
     let verdict: Verdict
     let isValid: Bool
-    /// Present exactly if the decision is `allow`.
+    /// Present with an `allow`, except for transactional mail on a node without a public URL.
     let link: MessageFields?
 }
 
@@ -121,22 +121,30 @@ final class SinglePreparation: Waiting {
         return true
     }
 
-    /// Delivers the final verdict; an allow for which no link can be made becomes `unknown`.
+    /// Delivers the final verdict; an allow that lacks a needed link becomes `unknown`.
     func finish(_ judged: [(Verdict, isValid: Bool)], _ checks: CheckService) {
         let worker: WorkerContext = checks.worker
         var verdicts: [(Verdict, isValid: Bool)] = judged
         var link: MessageFields?
         if verdicts[0].0.decision == .allow {
             let text: [UInt8] = address
-            if let tenant = worker.catalog.tenant(tenantID), !tenant.isDeleted,
-                var maker = try? LinkMaker(worker, tenant, place.scope, tag: tag),
-                maker.make(for: text.span, ref: ref)
-            {
-                link = maker.fields
+            var needsLink: Bool = true
+            if let tenant = worker.catalog.tenant(tenantID), !tenant.isDeleted {
+                needsLink = (try? worker.makesLinks(of: tenant, for: place.streamClass)) ?? true
+                if var maker = try? LinkMaker(worker, tenant, place.scope, tag: tag),
+                    maker.make(for: text.span, ref: ref)
+                {
+                    link = maker.fields
+                }
             }
-            if link == nil { verdicts[0].0 = .unknown }
+            if link == nil, needsLink { verdicts[0].0 = .unknown }
         }
         checks.tally(verdicts[...])
+        worker.log(verdicts, of: LoggedCheck(message: message)) { _ in
+            guard let tenant = worker.catalog.tenant(tenantID) else { return nil }
+            let text: [UInt8] = address
+            return worker.query(text.span, tenant, at: place)
+        }
         if tag != .untagged {
             let tagged = TaggedCheck(tenant: tenantID, scope: place.scope, tag: tag)
             worker.countAllows([worker.scratch.provider], verdicts, of: tagged)

@@ -71,6 +71,8 @@ struct CheckLanes {
     private var words: [RuleDecision] = []
     /// For each item of the shadow's share, its place in the main lane.
     private var places: [Int] = []
+    /// Makes the seeds of all calls on this worker thread.
+    var seeds: SplitMix = SplitMix(seed: .random(in: .min ... .max))
 
     /// Asks one rule about a run.
     ///
@@ -140,6 +142,9 @@ struct CheckLanes {
         _ comparisons: inout Comparisons
     ) {
         let checking: ServedFunction = rule.function
+        let seed: UInt64 = seeds.next()
+        main.call.setSeed(seed)
+        if !side.indices.isEmpty { side.call.setSeed(seed) }
         if let serving = checking.serving, !main.indices.isEmpty,
             Self.serve(&main, serving, rule.reasons, run, &decisions, &findings)
         {

@@ -150,6 +150,8 @@ struct Comparisons {
             }
             if entry.hasActiveFailed {
                 counts.activeFailed += 1
+            } else if shadow.failure == .deadline {
+                counts.timedOut(1, atMillis: request.nowMillis)
             } else if new == nil, !shadow.hasCrashed {
                 counts.skipped += 1
             } else {
@@ -158,17 +160,31 @@ struct Comparisons {
         }
         switch entry.comparison {
         case .link(let request, let response, let effects):
-            let other: LinkAnswer? = shadow.answer(entry.sender) { guest throws(CallFailure) in
+            let other: LinkAnswer? = shadow.answerAsShadow(entry.sender) {
+                guest throws(CallFailure) in
                 try guest.answer(request, &buffer)
             }
-            count(
-                CallOutcome(response, effects, to: request),
-                other.map { CallOutcome($0.response, $0.context.effects, to: request) },
-                other?.response == response && other?.context.effects == effects,
-                request
-            )
+            let active: CallOutcome = CallOutcome(response, effects, to: request)
+            let new: CallOutcome? = other.map {
+                CallOutcome($0.response, $0.context.effects, to: request)
+            }
+            let changed: UInt64 = counts.changed
+            let isSame: Bool = other?.response == response && other?.context.effects == effects
+            count(active, new, isSame, request)
+            guard request.outcome == .page, !entry.hasActiveFailed, active.succeeds,
+                new?.succeeds == true, let page = other?.response,
+                let button = FormControls.lostButton(
+                    from: response,
+                    to: page,
+                    on: request,
+                    isFirst: entry.function.state.version == nil
+                )
+            else { return }
+            counts.changed = max(counts.changed, changed + 1)
+            counts.lose(button, from: response, to: page, atMillis: request.nowMillis)
         case .direct(let request, let reply, let caller, let outcome):
-            var other: DirectReply? = shadow.answer(entry.sender) { guest throws(CallFailure) in
+            var other: DirectReply? = shadow.answerAsShadow(entry.sender) {
+                guest throws(CallFailure) in
                 try guest.sendable(request, caller, &buffer)
             }
             // A promotion would carry a grant over to the shadow.
@@ -181,10 +197,14 @@ struct Comparisons {
             if call.firstClass(governedBy: shadow.guest.version) == nil {
                 call.skip(shadow.guest.version)
             } else {
-                let answer: Void? = shadow.answer(entry.sender) { guest throws(CallFailure) in
+                let answer: Void? = shadow.answerAsShadow(entry.sender) {
+                    guest throws(CallFailure) in
                     try call.ask(guest, tenant: tenant, nowMillis: nowMillis)
                 }
                 isAnswered = answer != nil
+            }
+            if !isAnswered, shadow.failure == .deadline {
+                return counts.timedOut(call.count, atMillis: nowMillis)
             }
             guard isAnswered || shadow.hasCrashed else {
                 return counts.skipped += UInt64(call.count)
@@ -211,6 +231,29 @@ struct Comparisons {
             }
             guard isAnswered else { return }
             version.tally.compared(outcomes.count, differing: differing, loosened: loosened)
+        }
+    }
+}
+
+extension ShadowTally {
+    /// Adds a difference of the kind `form` to a page view that is already counted.
+    fileprivate mutating func lose(
+        _ button: String,
+        from active: Response,
+        to new: Response,
+        atMillis: UInt64
+    ) {
+        // Only a tally can create a `Difference`.
+        var one: ShadowTally = ShadowTally()
+        one.timedOut(1, atMillis: atMillis)
+        guard var difference = one.differences.values.first else { return }
+        difference.example.activeStatus = active.status
+        difference.example.newStatus = new.status
+        difference.example.field = button
+        if differences[.form] == nil {
+            differences[.form] = difference
+        } else {
+            differences[.form]?.count += 1
         }
     }
 }

@@ -56,6 +56,9 @@ package final class LoopFunctions {
         serve(runtime)
     }
 
+    /// The seed for one request's random numbers, which every version that gets it shares.
+    package func nextSeed() -> UInt64 { lanes.seeds.next() }
+
     /// Takes the versions that the node has loaded.
     package func adopt(_ runtime: FunctionRuntime) {
         overdue.adopt(runtime)
@@ -121,9 +124,6 @@ package final class LoopFunctions {
 
     /// Allows of the last run that count, and may be one too many.
     var counted: [CountedAllow] { findings.counted }
-
-    /// Which rule has denied a message of the last run and why, as a number of `causes`.
-    func cause(_ index: Int) -> UInt32 { findings.cause(index) }
 
     /// Runs shadows for one slice; returns the nanoseconds until the next, if calls still wait.
     package func compare() -> UInt64? {
@@ -481,7 +481,7 @@ package final class LoopFunctions {
             if let query = queries[index], !classes.governs(query.streamClass) { continue }
             if isUnsure, queries[index]?.streamClass == .transactional {
                 // The sender then asks another node, instead of delaying a password reset.
-                if decisions[index] == .allow { decisions[index] = .unknown }
+                findings.doubt(index, cause: cause, &decisions)
                 continue
             }
             _ = findings.deny(index, until: run.retryMillis, cause: cause, &decisions)

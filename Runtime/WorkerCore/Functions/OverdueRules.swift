@@ -12,6 +12,8 @@ struct OverdueRules {
     var freshness: RuleFreshness
     /// The rules' activations, without banned versions.
     private var activations: [(activation: Activation, generation: UInt64)] = []
+    /// On a site, the catalog that they come from.
+    private var siteCatalog: Catalog?
     /// The versions that the node loop has sent.
     private(set) var runtime: FunctionRuntime
     /// The result of the last `review`.
@@ -29,7 +31,13 @@ struct OverdueRules {
         if !freshness.isCurrent {
             freshness.forgetRules(except: Set(activations.map(\.activation.name)))
         }
-        compare()
+        let before: Catalog? = siteCatalog
+        siteCatalog = catalog.siteTenants == nil ? nil : catalog
+        // A site's lease proves nothing about the rules of a tenant that its key did not cover.
+        compare { name in
+            guard let before, let owner: String = FunctionName(name).tenant else { return true }
+            return before.tenant(named: Array(owner.utf8)) != nil
+        }
     }
 
     mutating func adopt(_ newer: FunctionRuntime) {
@@ -37,7 +45,7 @@ struct OverdueRules {
         compare()
     }
 
-    private mutating func compare() {
+    private mutating func compare(isCovered: (String) -> Bool = { _ in true }) {
         let now: UInt64 = Clock.bootNanoseconds()
         let states: [String: FunctionState] = Dictionary(runtime.states.map { ($0.name, $0) }) {
             $1
@@ -52,6 +60,7 @@ struct OverdueRules {
                 generation: generation,
                 running: state.map { RunningVersion(generation: $0.generation, digest: digest) },
                 classes: RuleClasses(only: state?.version?.grants.onlyClass),
+                isCovered: isCovered(activation.name),
                 now: now
             )
         }

@@ -2,7 +2,7 @@
 //
 // Verdicts are plain values, which large batches copy cheaply, and they may outlive the version
 // that gave them. So each worker thread numbers the pairs of rule and reason that it has met, and
-// looks a number up only to write a response. Versions with the same reasons share their numbers.
+// looks a number up only to write a response or a line of the decision log.
 
 import FunctionHost
 
@@ -11,6 +11,8 @@ struct RuleCause: Hashable {
     let rule: String
     /// Nil if the rule gave none.
     let reason: String?
+    /// The digest of the rule's version; nil if the node lacks it.
+    let version: String?
 
     /// For an SMTP reply; a manifest allows only letters, digits and `._-/` in both names.
     var words: String { "rule \(rule)" + (reason.map { ": \($0)" } ?? "") }
@@ -28,7 +30,8 @@ package struct RuleCauses {
     mutating func reasons(of rule: String, _ version: FunctionVersion?) -> RuleReasons {
         let names: [String] = (version?.grants.terms ?? RuleTerms()).reasonNames
         let causes: [RuleCause] = names.indices.map {
-            RuleCause(rule: rule, reason: $0 == DenialReason.unnamed.index ? nil : names[$0])
+            let reason: String? = $0 == DenialReason.unnamed.index ? nil : names[$0]
+            return RuleCause(rule: rule, reason: reason, version: version?.digest)
         }
         if firstNumbers[causes] == nil {
             firstNumbers[causes] = UInt32(all.count + 1)

@@ -23,6 +23,11 @@ struct RuleFindings {
     /// Which rule has denied or postponed a message, and why; 0 if none has.
     func cause(_ index: Int) -> UInt32 { causes.isEmpty ? 0 : causes[index] }
 
+    /// A message's decision, with the time and cause that the rules have given for it.
+    func verdict(_ decision: Decision, at index: Int) -> Verdict {
+        Verdict(decision: decision, notBeforeMillis: postponed[index], ruleCause: cause(index))
+    }
+
     /// Whether a rule has postponed a message, so that another one can still deny it.
     func isPostponed(_ index: Int) -> Bool { !postponed.isEmpty && postponed[index] != nil }
 
@@ -40,9 +45,20 @@ struct RuleFindings {
             guard let earlier = postponed[index], millis ?? .max > earlier else { return false }
             postponed[index] = millis
         }
-        if causes.isEmpty { causes.append(contentsOf: repeatElement(0, count: decisions.count)) }
-        causes[index] = cause
+        note(cause, at: index, of: decisions.count)
         return true
+    }
+
+    /// Turns an allow into `unknown`, because this node cannot apply a rule to it.
+    mutating func doubt(_ index: Int, cause: UInt32, _ decisions: inout [Decision]) {
+        guard decisions[index] == .allow else { return }
+        decisions[index] = .unknown
+        note(cause, at: index, of: decisions.count)
+    }
+
+    private mutating func note(_ cause: UInt32, at index: Int, of count: Int) {
+        if causes.isEmpty { causes.append(contentsOf: repeatElement(0, count: count)) }
+        causes[index] = cause
     }
 
     /// Takes over the findings about one piece of a run that has `count` messages.

@@ -73,6 +73,21 @@ final class ServedVersion {
         }
     }
 
+    /// Calls it as a shadow; a timeout counts only if it repeats, as a busy machine causes some.
+    func answerAsShadow<Answer>(
+        _ sender: Sender,
+        _ body: (Guest) throws(CallFailure) -> Answer
+    ) -> Answer? {
+        answer(sender) { guest throws(CallFailure) in
+            do throws(CallFailure) {
+                return try body(guest)
+            } catch {
+                guard error == .deadline else { throw error }
+                return try body(guest)
+            }
+        }
+    }
+
     /// Decides a batch as the active check; a failure leaves only its own item unanswered.
     func decide(_ call: inout CheckCall, _ sender: Sender, tenant: TenantID, nowMillis: UInt64) {
         let version: FunctionVersion = guest.version

@@ -16,7 +16,8 @@ struct FixtureResult {
     /// For a rule: each message's outcome, or nil after a crash.
     private var decisions: [RuleOutcome?] = []
     private(set) var controls: Set<String> = []
-    private(set) var hasStrayButton: Bool = false
+    /// A clause to append to a finding about forms; usually empty.
+    private(set) var formAdvice: String = ""
     /// A predicate, such as "returns 200 and suppresses nothing".
     private(set) var words: String = ""
 
@@ -57,6 +58,7 @@ struct FixtureResult {
             return
         }
         let reply: DirectReply = try guest.rehearse(request)
+        guard reply.response.isSendable else { throw .badResponse }
         call = CallOutcome(status: reply.response.status)
         var lines: [String] = []
         for effect in reply.effects {
@@ -78,7 +80,10 @@ struct FixtureResult {
 
     private mutating func finish(_ response: Response, _ request: Request, _ lines: [String]) {
         let forms: FormControls = FormControls(response, to: request)
-        (controls, hasStrayButton) = (forms.all, forms.hasStrayButton)
+        controls = forms.all
+        if forms.hasStrayButton {
+            formAdvice = "; a form must post its fields to the page's own URL"
+        }
         var list: [String] = lines.prefix(Limits.shownSuppressionsCount).map { "`\($0)`" }
         if lines.count > list.count { list.append("\(lines.count - list.count) more") }
         words =

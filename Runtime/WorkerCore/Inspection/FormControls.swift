@@ -30,6 +30,32 @@ struct FormControls {
     /// Some button does not post to the page's own URL.
     private(set) var hasStrayButton: Bool = false
 
+    /// Whether one of these controls stops mail for good.
+    static func hasOptOut(_ controls: Set<String>) -> Bool {
+        !controls.isDisjoint(with: [optOut, "scope=all", "choice=all", "choice=topics"])
+    }
+
+    /// A way to stop mail that the active version's page offers, and the new one's does not.
+    ///
+    /// The result is one of a few fixed words, so it reveals nothing about the request. With
+    /// `isFirst`, the active version is the built-in page, so one opt-out button is enough.
+    static func lostButton(
+        from active: Response,
+        to new: Response,
+        on request: Request,
+        isFirst: Bool
+    ) -> String? {
+        guard active != new else { return nil }
+        let old: Set<String> = FormControls(active, to: request).all
+        let own: Set<String> = FormControls(new, to: request).all
+        if isFirst, hasOptOut(own) { return nil }
+        // The buttons of one group have the same effect.
+        let groups: [[String]] = [
+            [optOut], ["scope=all", "choice=all"], ["choice=topics"], ["choice=pause"],
+        ]
+        return groups.filter { own.isDisjoint(with: $0) }.joined().first { old.contains($0) }
+    }
+
     init(_ response: Response, to request: Request) {
         guard response.contentType.holds(ignoringCase: "text/html", at: 0) else { return }
         var fields: [Tag]?

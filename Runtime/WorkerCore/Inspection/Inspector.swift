@@ -15,6 +15,8 @@ package struct Inspector {
     private let active: Guest?
     private let new: Guest
     private let kind: FunctionKind
+    /// The active version is the built-in function, or its module.
+    private let isFirst: Bool
     private var result: VersionInspection = VersionInspection()
 
     /// Nil if the node has no memory for another instance.
@@ -25,7 +27,12 @@ package struct Inspector {
             let guest = Guest.rehearsing(new.version), (activeGuest == nil) == (active == nil)
         else { return nil }
         let kind: FunctionKind = artifact.manifest.kind
-        var inspector: Inspector = Inspector(active: activeGuest, new: guest, kind: kind)
+        var inspector: Inspector = Inspector(
+            active: activeGuest,
+            new: guest,
+            kind: kind,
+            isFirst: old == nil
+        )
         // The fixtures of another kind of function mean nothing to this one.
         if active.map({ $0.version.spec.kind == new.version.spec.kind }) ?? (kind != .http) {
             guard inspector.runFixtures() else { return nil }
@@ -64,8 +71,19 @@ package struct Inspector {
         }
         for (name, request) in Request.visits(to: kind) {
             let encoded: [UInt8] = (try? Abi.encode(request)) ?? []
+            if isFirst, request.outcome == .page, !requireOptOut(on: request, name) { return false }
             if done.contains(encoded) { continue }
             guard run(Rehearsal(request), name, "`\(name)`") != nil else { return false }
+        }
+        return true
+    }
+
+    /// Records a first page without an opt-out button; false if the node could not call it.
+    private mutating func requireOptOut(on request: Request, _ name: String) -> Bool {
+        guard let page = FixtureResult(Rehearsal(request), on: new, of: kind) else { return false }
+        if !FormControls.hasOptOut(page.controls) {
+            let detail: String = "on `\(name)`, the page has no working opt-out button"
+            result.findings.append(.init(.form, fixture: name, detail + page.formAdvice))
         }
         return true
     }
@@ -91,7 +109,8 @@ package struct Inspector {
         }
         let (old, own): (Set<String>, Set<String>) = (was.controls, now.controls)
         // A new way to opt out harms no recipient.
-        if was.hasSameStatus(as: now), old != own, old.union([FormControls.optOut]) != own {
+        if !isFirst, was.hasSameStatus(as: now), old != own, old.union([FormControls.optOut]) != own
+        {
             let changes: [String] = [
                 ("has no working button for", old.subtracting(own)),
                 ("has a new button for", own.subtracting(old)),
@@ -99,12 +118,9 @@ package struct Inspector {
                 let names: [String] = controls.sorted().map { "`\(LogRing.shown($0.utf8))`" }
                 return names.isEmpty ? nil : "\(verb) \(names.joined(separator: ", "))"
             }
-            let advice: String =
-                now.hasStrayButton ? "; a form must post its fields to the page's own URL" : ""
-            let other: String = active == nil ? "the built-in page" : "the active version"
             let detail: String =
-                "on \(title), unlike \(other), the new version "
-                + changes.joined(separator: ", and ") + advice
+                "on \(title), unlike the active version, the new version "
+                + changes.joined(separator: ", and ") + now.formAdvice
             found.append(VersionInspection.Finding(.form, fixture: name, detail))
         }
         let lacking: String? = [new, active].compactMap { rehearsal.missingInput(of: $0?.version) }

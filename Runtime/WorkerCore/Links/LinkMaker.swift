@@ -32,10 +32,11 @@ struct LinkMaker {
         let words = tenant.words(of: scope) ?? (stream: star, topic: star)
         let names: [String] = [tenant.name, words.stream, words.topic].filter { $0 != star }
             .map { String(decoding: $0, as: UTF8.self) }
+        let links: ListUnsubscribe = try worker.listUnsubscribe(of: tenant)
         do throws(TokenError) {
             fields = try MessageFields(
                 tenant.ring,
-                at: worker.listUnsubscribe(of: tenant),
+                at: links,
                 list: names,
                 nowMillis: worker.now().wallMillis
             )

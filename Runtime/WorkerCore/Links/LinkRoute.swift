@@ -53,8 +53,28 @@ package struct AddressRoutes {
 
 extension WorkerContext {
     /// Makes a tenant's links and headers, under its own domains if it has any.
-    package func listUnsubscribe(of tenant: KnownTenant) -> ListUnsubscribe {
-        tenant.settings.domains?.headers(over: config.listUnsubscribe) ?? config.listUnsubscribe
+    package func listUnsubscribe(of tenant: KnownTenant) throws(Refused) -> ListUnsubscribe {
+        let node: ListUnsubscribe = config.listUnsubscribe
+        let links: ListUnsubscribe = tenant.settings.domains?.headers(over: node) ?? node
+        guard !links.base.isEmpty else {
+            // Not a 503, which clients take for an outage.
+            throw Refused(
+                .unprocessable,
+                "Node \(config.name) creates no links: set `public_url` in its configuration."
+            )
+        }
+        return links
+    }
+
+    /// Whether the allows of a stream get links; only transactional mail may leave without one.
+    func makesLinks(of tenant: KnownTenant, for streamClass: StreamClass) throws(Refused) -> Bool {
+        do throws(Refused) {
+            _ = try listUnsubscribe(of: tenant)
+            return true
+        } catch {
+            guard streamClass == .transactional else { throw error }
+            return false
+        }
     }
 }
 

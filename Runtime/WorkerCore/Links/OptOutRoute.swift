@@ -343,7 +343,7 @@ package struct OptOutRoute {
             nowMillis: worker.now().wallMillis,
             requestHigh: 0,
             requestLow: 0,
-            seed: 0,
+            seed: worker.functions.nextSeed(),
             claims: described?.claims,
             outcome: outcome,
             topics: described?.topics ?? []

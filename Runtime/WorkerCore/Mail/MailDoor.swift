@@ -80,17 +80,19 @@ package final class MailCheckService: MailService {
             into: &verdicts
         )
         guard case .all(_, let hashed) = judged else { return nil }
+        let logged = LoggedCheck(message: question.message.isEmpty ? nil : question.message)
         if !worker.functions.counted.isEmpty {
             let allows = worker.functions.takeCounted()
             // A table is asked whenever the mail is tried; it was counted when it was taken.
             if speech == .policy {
-                let message = question.message.isEmpty ? nil : question.message
-                let answer = CountedChecks.Answer.mail(caller.exchange, verdicts)
+                let message = logged.message
+                let answer = CountedChecks.Answer.mail(caller.exchange, logged, verdicts)
                 checks.count(allows, of: hashed.queries, place.tenant, message: message, answer)
                 return MailJudgement(nil)
             }
         }
         checks.tally(verdicts[...])
+        worker.log(verdicts, of: logged) { hashed.queries[$0] }
         return MailJudgement(
             MailWord(verdicts[0].0, isValid: verdicts[0].isValid, worker.functions.causes)
         )

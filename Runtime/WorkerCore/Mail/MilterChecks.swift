@@ -3,6 +3,7 @@
 package import Milter
 import NodeAPI
 import NodeCatalog
+import NodeConfig
 import NodeShared
 package import Servers
 import Suppression
@@ -23,6 +24,7 @@ extension CheckService: MilterService {
         then finish: @escaping (MilterVerdict) -> Void
     ) {
         if let cause = worker.missingSettings {
+            worker.decisionLog?.countInOutage(1)
             return finish(.unknown("Quell: the node does not have all settings (\(cause.words))"))
         }
         let place: MailPlace
@@ -30,6 +32,9 @@ extension CheckService: MilterService {
         switch validate(check, &context) {
         case .success(let found): place = found
         case .failure(let cause): return finish(.misconfigured("Quell: \(cause.text)"))
+        }
+        do { _ = try worker.makesLinks(of: place.tenant, for: place.streamClass) } catch {
+            return finish(.misconfigured("Quell: \(error.detail)"))
         }
         let tag: TagHash
         do { tag = try worker.accept(tag: check.tag, of: place.tenant) } catch {
@@ -56,7 +61,7 @@ extension CheckService: MilterService {
             case .refuse(let text): finish(prepared.isValid ? .deny : .invalid(text))
             case .wait(let text):
                 finish(prepared.verdict.decision == .unknown ? .unknown(text) : .later(text))
-            case .pass: finish(.later("Quell: the link could not be created"))
+            case .pass: finish(.allow(MilterLink(url: nil, headers: [], returnPath: nil)))
             }
         }
     }

@@ -79,8 +79,9 @@ package final class RESPCommands: RESPService {
     }
 
     package func mayLack(key: Span<UInt8>) -> Bool {
-        worker.missingSettings != nil || !worker.isInContact && worker.catalog.isUnknownKey(key)
-            || worker.catalog.siteMayLack(key: key)
+        if worker.missingSettings != nil { return true }
+        return worker.catalog.isUnknownKey(key)
+            ? !worker.isInContact : worker.catalog.siteMayLack(key: key)
     }
 
     package func showsCounts(to principal: UInt64) -> Bool {

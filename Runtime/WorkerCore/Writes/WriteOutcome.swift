@@ -47,6 +47,7 @@ package enum WriteOutcome {
                         json.key("until")
                         json.time(millis: until * 1_000)
                     }
+                    if isWeak, key.scope == .tenant { json.field("all_marketing", true) }
                     if isWeak, let name = key.reason.name {
                         json.field(
                             "note",

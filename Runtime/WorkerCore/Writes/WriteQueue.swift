@@ -1,7 +1,8 @@
 // The writes of one worker thread, from the route that sends them to their acknowledgment.
 //
 // A write waits here with its response already prepared. The response is sent only after the node
-// loop has reported that the write is durable, or has refused it.
+// loop has reported that the write is durable, or has refused it. WritePlaces.swift decides when a
+// write may go to the node loop.
 
 package import Cluster
 import EventLoop
@@ -43,6 +44,8 @@ package struct PendingWrite {
 
     let answer: Answer
     let started: Instant
+    /// Its places and when it got them; nil while it waits for some.
+    var sent: (claim: WriteClaim, at: RunningTime)?
 }
 
 /// Sends writes to the node loop, and responds to their callers.
@@ -51,6 +54,7 @@ package final class WriteQueue {
     /// The writes of this turn, which are posted together at its end.
     private var unsent: [NodeMessage] = []
     private var pending: [Caller: PendingWrite] = [:]
+    private var places: WritePlaces<WriteMessage>
     /// What the receipts of pending writes will say.
     var receipts: [Caller: AskedReceipt] = [:]
     /// Gets the result of each write that is one part of an import, an undo, a webhook or a mail.
@@ -58,6 +62,7 @@ package final class WriteQueue {
 
     package init(worker: WorkerContext) {
         self.worker = worker
+        places = WritePlaces(worker.writePlaces, isCache: worker.cache != nil)
     }
 
     /// Sends a write to the node loop with this turn's others; the answer waits for the gate.
@@ -75,6 +80,7 @@ package final class WriteQueue {
         importID: ImportID? = nil,
         starts: [MarkKey: UInt64] = [:],
         label: CountLabel = CountLabel(),
+        payer: TenantID? = nil,
         pending answer: PendingWrite.Answer
     ) {
         var message = WriteMessage(
@@ -91,17 +97,42 @@ package final class WriteQueue {
         )
         message.starts = starts
         if domain != nil { worker.metrics.hardBounces.add() }
-        unsent.append(.write(message))
-        pending[caller] = PendingWrite(answer: answer, started: worker.now())
+        var write: PendingWrite = PendingWrite(answer: answer, started: worker.now())
+        let claim: WriteClaim = message.claim(for: payer)
+        if places.take(claim) {
+            write.sent = (claim, write.started.running)
+            unsent.append(.write(message))
+        } else {
+            places.wait(message, for: claim, now: write.started.running)
+        }
+        if let replaced = pending.updateValue(write, forKey: caller)?.sent {
+            places.release(replaced.claim)
+        }
     }
 
     /// Posts this turn's writes, and refuses those for which the node loop has no room.
     package func flush() {
+        // Batches stop well before the overlay is so full that other tenants' writes are refused.
+        places.pausesBatches = worker.view.isFullForUndos
+        if places.hasWaiting { admitWaiting() }
         guard !unsent.isEmpty else { return }
         for case .write(let message) in unsent[worker.node.post(contentsOf: unsent)...] {
             refuse(message.caller, .busy)
         }
         unsent.removeAll(keepingCapacity: true)
+    }
+
+    private func admitWaiting() {
+        let now: RunningTime = worker.clock.now
+        for (message, claim, _) in places.admit(now: now) {
+            // The late answer to an earlier attempt may have completed an import's part.
+            guard let write = pending[message.caller], write.sent == nil else {
+                places.release(claim)
+                continue
+            }
+            pending[message.caller]?.sent = (claim, now)
+            unsent.append(.write(message))
+        }
     }
 
     /// Responds to a write that is durable.
@@ -121,17 +152,37 @@ package final class WriteQueue {
         complete(caller) { _ in .refused(refusal) }
     }
 
-    /// Refuses the writes that the node loop has not answered in time.
+    /// Forgets the writes of this caller's request that still wait for places.
+    package func cancelWaiting(of caller: Caller, payer: TenantID) {
+        var cancelled: [Caller] = []
+        places.remove(of: payer) { message in
+            let other: Caller = message.caller
+            guard other.door == caller.door, other.exchange == caller.exchange else { return false }
+            cancelled.append(other)
+            return true
+        }
+        for part in cancelled { pending[part] = nil }
+    }
+
+    /// Refuses the writes that the node loop has not answered in time, or that got no place.
     package func refuseOverdue(now: RunningTime) {
         let overdue = pending.filter {
-            now.nanos(since: $0.value.started.running) > NodeShared.Limits.answerDeadlineNanos
+            now.nanos(since: $0.value.sent?.at ?? now) > NodeShared.Limits.answerDeadlineNanos
         }
         for caller in overdue.keys { refuse(caller, .notDurable) }
+        for message in places.removeOverdue(now: now) { refuse(message.caller, .busy) }
     }
 
     private func complete(_ caller: Caller, _ decide: (PendingWrite) -> WriteOutcome) {
         guard let waiting = pending.removeValue(forKey: caller) else { return }
         let outcome = decide(waiting)
+        if let (claim, at) = waiting.sent {
+            var nanos: UInt64?
+            if claim.lane.kind == .batch, case .durable = outcome {
+                nanos = worker.clock.now.nanos(since: at)
+            }
+            places.release(claim, afterNanos: nanos)
+        }
         let receipt = receipt(for: caller, waiting.answer, outcome)
         // An import sends its part again, so its client sees no refusal.
         if case .refused(let refusal) = outcome, caller.door != .imports, caller.door != .undo {

@@ -27,6 +27,8 @@ struct ImportProgress: Codable, Equatable {
     var exceptions = LeftOut()
     var transactional = LeftOut()
     var resubscribed = LeftOut()
+    /// A row that gives no reason for an essential stream.
+    var lineWithoutReason: Int?
     /// The streams written for an address export; optional, because earlier journals lack it.
     var streams: Set<String>?
     /// Nil if no row had an objection beside its own reason.
@@ -53,6 +55,9 @@ struct ImportProgress: Codable, Equatable {
         exceptions.add(answer.exceptions)
         transactional.add(answer.transactional)
         resubscribed.add(answer.resubscribed)
+        if lineWithoutReason == nil, answer.withoutReason.count > 0 {
+            lineWithoutReason = answer.withoutReason.line
+        }
         streams = answer.streams.union(streams ?? [])
         add(objections: answer.objections)
     }
@@ -79,6 +84,7 @@ struct ImportProgress: Codable, Equatable {
         sum.exceptions.add(next.exceptions)
         sum.transactional.add(next.transactional)
         sum.resubscribed.add(next.resubscribed)
+        sum.lineWithoutReason = first.lineWithoutReason ?? next.lineWithoutReason
         sum.add(objections: next.objections)
         sum.streams = (first.streams ?? []).union(next.streams ?? [])
         return sum

@@ -100,6 +100,9 @@ package struct ImportRun {
         journal.remove()
         write()
         try decisions.requireNoDoubt(file: options.file)
+        if let line = total.lineWithoutReason {
+            throw Failure.rowsWithoutReason(in: "\(options.file):\(line)")
+        }
         let keptCount: Int = total.already + (total.objections?.already ?? 0)
         if options.undo != nil, total.invalid == 0, keptCount > 0 || total.people == 0 {
             if total.people == 0 {
@@ -312,6 +315,18 @@ extension ImportRun {
         let changed: String = isUndo ? "removed" : "newly suppressed"
         let kept: String = isUndo ? "kept from before" : "already suppressed"
         return "\(accepted) \(changed), \(already) \(kept)"
+    }
+}
+
+extension Failure {
+    /// Some rows at `place` are for an essential stream, and give no reason.
+    static func rowsWithoutReason(in place: String) -> Failure {
+        Failure(
+            .usage,
+            "\(place): rows without a reason do not block an essential stream, and unsubscribe "
+                + "from all marketing mail instead. Pass --reason unsubscribe to confirm that, or "
+                + "--reason manual to block the stream, including password resets"
+        )
     }
 }
 

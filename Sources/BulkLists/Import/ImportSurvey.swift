@@ -55,6 +55,11 @@ package struct ImportSurvey {
         }
         write(found, reasons.sorted { ($1.value, $0.key) < ($0.value, $1.key) }, reader)
         try reader.decisions.requireNoDoubt(file: file)
+        if reasons["import"] != nil, options.topic == "*",
+            choices.essentialStreams.contains(options.stream ?? "*")
+        {
+            throw Failure.rowsWithoutReason(in: file)
+        }
         return found.invalid > 0 || found.people == 0 ? .rejectedRows : nil
     }
 

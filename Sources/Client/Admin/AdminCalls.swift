@@ -129,8 +129,6 @@ public struct Changed: Sendable {
     public var isRestored: Bool = false
     /// The generation that the change has created, if the answer names one.
     package var generation: Int64?
-    /// The functions that read the secret which the request has deleted.
-    package var usedBy: [String] = []
     /// A consequence of the change that the operator may not expect.
     package var warning: String?
 }
@@ -203,17 +201,20 @@ extension QuellClient {
 
     /// Adds a stream.
     ///
-    /// - Parameter streamClass: `marketing` or `transactional`.
+    /// `streamClass` is `marketing` or `transactional`. A new transactional stream needs
+    /// `isEssential`.
     public func addStream(
         tenant: String,
         name: String,
-        streamClass: String
+        streamClass: String?,
+        isEssential: Bool? = nil
     ) throws(ClientError) -> Changed {
         try change(
             Request(post: "/v1/streams") { json in
                 json.field("tenant", tenant)
                 json.field("name", name)
-                json.field("class", streamClass)
+                if let streamClass { json.field("class", streamClass) }
+                if let isEssential { json.field("essential", isEssential) }
             }
         )
     }
@@ -266,7 +267,8 @@ extension QuellClient {
     /// Makes an API key; its text is in this answer and nowhere else.
     ///
     /// `functions` are what a key of scope `deploy` may change. `expires` is an RFC 3339 time, and
-    /// `rateLimit` is like `100/s`. `tenantOnly` withholds the cluster's state from a console key.
+    /// `rateLimit` is like `100/s`. A `view` or `support` key cannot read the cluster's state,
+    /// unless `tenantOnly` is false.
     public func addKey(
         tenant: String,
         name: String,
@@ -276,7 +278,7 @@ extension QuellClient {
         expires: String? = nil,
         rateLimit: String? = nil,
         replaces: String? = nil,
-        tenantOnly: Bool = false
+        tenantOnly: Bool? = nil
     ) throws(ClientError) -> MintedKey {
         var request = Request(post: "/v1/keys") { json in
             json.field("tenant", tenant)
@@ -287,7 +289,8 @@ extension QuellClient {
             if let expires { json.field("expires", expires) }
             if let rateLimit { json.field("rate_limit", rateLimit) }
             if let replaces { json.field("replaces", replaces) }
-            if tenantOnly { json.field("tenant_only", true) }
+            let isConsoleKey: Bool = scopes.contains("view") || scopes.contains("support")
+            if tenantOnly ?? false || isConsoleKey { json.field("tenant_only", tenantOnly ?? true) }
         }
         request.isRepeatable = false
         let json = try ask(request)
@@ -315,7 +318,6 @@ extension Changed {
             json: json.text,
             isRestored: json["restored"]?.bool ?? false,
             generation: json["generation"]?.integer,
-            usedBy: json["used_by"]?.array?.compactMap(\.string) ?? [],
             warning: json["warning"]?.string
         )
     }

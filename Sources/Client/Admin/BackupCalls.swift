@@ -90,6 +90,8 @@ public struct RecoveryState: Sendable {
     public let adminKeys: [(id: String, name: String)]
     /// The site keys in use, whose revocation a rollback may have lost.
     package let siteKeys: [String]
+    /// The name of the history that the node's backups belong to; nil if it is unknown.
+    package let history: String?
     /// The node's answer as one line of JSON.
     public let json: String
 }
@@ -143,6 +145,7 @@ extension QuellClient {
             keys: keys.rows,
             adminKeys: admins.rows,
             siteKeys: json["site_keys"]?.array?.compactMap(\.string) ?? [],
+            history: json["history"]?.string,
             json: keys.json
         )
     }

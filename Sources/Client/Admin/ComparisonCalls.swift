@@ -96,6 +96,10 @@ extension Difference {
         example = row.text("detail")
         guard let call = row.row("example") else { return }
         example = "in traffic on \(call.text("node")) at \(call.text("time"))"
+        if kind == "form" {
+            example += ": the new version has no working button for `\(call.text("field"))`"
+            return
+        }
         func result(_ version: String) -> String? {
             let stored: Int64 = call.number(version + "_suppressions")
             return call[version + "_status"].map {
@@ -103,7 +107,7 @@ extension Difference {
             }
         }
         guard let active = result("active") else {
-            // Only a rule has no status.
+            // Rules and timeouts have no status.
             reason = call["field"] ?? ""
             let version: String = direction == "less" ? "active" : "new"
             if !reason.isEmpty { example += ": the \(version) version gave the reason `\(reason)`" }

@@ -13,6 +13,8 @@ package struct DeployPlan: Sendable {
         package let isActive: Bool
         /// It has the same limits and permissions as the new version.
         package let hasSameManifest: Bool
+        /// It is a rule that counts messages.
+        package let hasCap: Bool
     }
 
     package let replaced: [Replaced]
@@ -52,7 +54,8 @@ extension QuellClient {
                     digest: row["digest"]?.string ?? "",
                     labels: [row["version"]?.string ?? "", row["message"]?.string ?? ""],
                     isActive: row["active"]?.bool == true,
-                    hasSameManifest: row["same_manifest"]?.bool == true
+                    hasSameManifest: row["same_manifest"]?.bool == true,
+                    hasCap: row["has_cap"]?.bool == true
                 )
             },
             unmet: (json["unmet"]?.array ?? []).map(HealthRow.init),

@@ -6,12 +6,12 @@ import Wire
 package struct ActivationOptions: Sendable {
     /// A version that lacks a secret replaces no working one; nil leaves the choice to the node.
     package var requiresSecrets: Bool?
-    /// The function's grant moves to the version.
-    package var keepsGrant: Bool
+    /// The function's grant moves to the version; nil moves it if the key is an admin's.
+    package var keepsGrant: Bool?
     /// The node refuses the request unless the function still has this generation.
     package var generation: Int64?
 
-    package init(requiresSecrets: Bool? = nil, keepsGrant: Bool = false, generation: Int64? = nil) {
+    package init(requiresSecrets: Bool? = nil, keepsGrant: Bool? = nil, generation: Int64? = nil) {
         self.requiresSecrets = requiresSecrets
         self.keepsGrant = keepsGrant
         self.generation = generation
@@ -19,7 +19,7 @@ package struct ActivationOptions: Sendable {
 
     func write(into json: inout JSONWriter) {
         if let requiresSecrets { json.field("require_secrets", requiresSecrets) }
-        if keepsGrant { json.field("keep_grant", true) }
+        if let keepsGrant { json.field("keep_grant", keepsGrant) }
         if let generation { json.field("if_generation", Int(generation)) }
     }
 }

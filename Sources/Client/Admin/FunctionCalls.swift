@@ -302,6 +302,8 @@ public struct VersionRow: Sendable {
     public let version: String
     /// What was said of it when it was deployed; empty for nothing.
     public let message: String
+    /// The `NAME=VALUE` of each `--var`.
+    package let variables: [String]
     /// Names of the deployers who signed it.
     public let signers: [String]
     /// Node by node, the asked one first.
@@ -318,6 +320,9 @@ public struct VersionRow: Sendable {
         published = json["published"]?.string ?? ""
         version = json["version"]?.string ?? ""
         message = json["message"]?.string ?? ""
+        variables = (json["variables"]?.array ?? []).map {
+            "\($0["name"]?.string ?? "")=\($0["value"]?.string ?? "")"
+        }
         signers = json["signed_by"]?.array?.compactMap(\.string) ?? []
         transfers = (json["transfers"]?.array ?? []).reduce(into: [:]) { all, one in
             all[one["node"]?.string ?? ""] = one["text"]?.string

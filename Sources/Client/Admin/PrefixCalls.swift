@@ -8,8 +8,13 @@ extension QuellClient {
         try change(Request(post: "/v1/functions/prefixes") { $0.field("prefix", prefix) })
     }
 
-    /// Ends all paths of functions below one.
-    public func removePrefix(_ prefix: String) throws(ClientError) -> Changed {
-        try change(Request(.delete, "/v1/functions/prefixes", query: [("prefix", prefix)]))
+    /// Removes a prefix; one that an active version uses needs `isForced`.
+    public func removePrefix(
+        _ prefix: String,
+        isForced: Bool = false
+    ) throws(ClientError) -> Changed {
+        var query: [(StaticString, String)] = [("prefix", prefix)]
+        if isForced { query.append(("force", "true")) }
+        return try change(Request(.delete, "/v1/functions/prefixes", query: query))
     }
 }

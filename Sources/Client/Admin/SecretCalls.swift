@@ -18,9 +18,14 @@ extension QuellClient {
         )
     }
 
-    /// Forgets a secret.
-    public func removeSecret(tenant: String, name: String) throws(ClientError) -> Changed {
-        let query: [(StaticString, String)] = [("tenant", tenant), ("name", name)]
+    /// Deletes a secret; one that an active version uses needs `isForced`.
+    public func removeSecret(
+        tenant: String,
+        name: String,
+        isForced: Bool = false
+    ) throws(ClientError) -> Changed {
+        var query: [(StaticString, String)] = [("tenant", tenant), ("name", name)]
+        if isForced { query.append(("force", "true")) }
         return try change(Request(.delete, "/v1/secrets", query: query))
     }
 }

@@ -10,8 +10,8 @@ package struct Checkup: Sendable {
     package typealias Limit = (name: String, tenant: String?, used: Int, limit: Int, next: String)
 
     package let nodes: [Node]
-    /// The nodes whose admin port serves `/metrics` without a key, if tenants' staff have keys.
-    package let nodesShowingTenants: [String]
+    /// The IDs of the valid link secrets that a leaked cluster key has exposed.
+    package let leakedLinkSecrets: [String]
     /// The tenants that have a link URL of their own.
     package let tenants: [(name: String, publicURL: String)]
     /// The tenants that may have a forwarder which has not announced itself.
@@ -77,8 +77,6 @@ extension QuellClient {
         let json: JSONValue = try ask(Request(.get, "/v1/doctor"))
         func text(_ row: JSONValue, _ name: String) -> String { row[name]?.string ?? "" }
         guard let nodes = json["nodes"]?.array else { throw unexpected("nodes") }
-        let hasConsoleKeys: Bool = (json["console_keys"]?.integer ?? 0) > 0
-        let keyless: [JSONValue] = nodes.filter { $0["keyless_metrics"]?.bool == true }
         return Checkup(
             nodes: nodes.map { (row: JSONValue) -> Checkup.Node in
                 func flag(_ name: String) -> Bool { row[name]?.bool == true }
@@ -87,7 +85,7 @@ extension QuellClient {
                     flag("backups_on_data_disk")
                 )
             },
-            nodesShowingTenants: hasConsoleKeys ? keyless.map { text($0, "name") } : [],
+            leakedLinkSecrets: (json["leaked_link_secrets"]?.array ?? []).compactMap(\.string),
             tenants: (json["tenants"]?.array ?? []).map {
                 (text($0, "name"), text($0, "public_url"))
             },
@@ -120,18 +118,6 @@ extension QuellClient {
                 json.field("tenant", tenant)
                 json.field("stream", stream)
                 json.field("essential", isOn)
-            }
-        )
-    }
-
-    /// Adds a transactional stream and makes it essential.
-    package func addEssentialStream(tenant: String, name: String) throws(ClientError) -> Changed {
-        try change(
-            Request(post: "/v1/streams") { json in
-                json.field("tenant", tenant)
-                json.field("name", name)
-                json.field("class", "transactional")
-                json.field("essential", true)
             }
         )
     }

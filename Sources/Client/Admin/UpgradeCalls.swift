@@ -24,6 +24,8 @@ public struct Releases: Sendable {
     public let isFinalized: Bool
     /// The members.
     public let rows: [ReleaseRow]
+    /// The connected cache nodes.
+    public let caches: [ReleaseRow]
     /// The titles of the features that wait for `finalizeUpgrade`.
     public let waiting: [String]
     /// The node's answer as one line of JSON.
@@ -41,13 +43,21 @@ extension QuellClient {
             format: format,
             isFinalized: isFinalized,
             rows: listing.rows,
+            caches: (json["caches"]?.array ?? []).compactMap(ReleaseRow.init),
             waiting: (json["waiting"]?.array ?? []).compactMap { $0["title"]?.string },
             json: listing.json
         )
     }
 
     /// Lets every node write the newest format from now on.
-    public func finalizeUpgrade() throws(ClientError) -> Changed {
-        try change(Request(post: "/v1/upgrade") { $0.field("action", "finalize") })
+    ///
+    /// - Parameter isForced: also while a shipped function of an earlier release is active.
+    public func finalizeUpgrade(isForced: Bool = false) throws(ClientError) -> Changed {
+        try change(
+            Request(post: "/v1/upgrade") { json in
+                json.field("action", "finalize")
+                if isForced { json.field("force", true) }
+            }
+        )
     }
 }

@@ -25,6 +25,8 @@ public struct ImportAnswer: Sendable {
     package internal(set) var unknownScopes: LeftOut = LeftOut()
     /// Exported rows that are older than a consent, and are kept because of a later import.
     package internal(set) var importedAfterConsent: LeftOut = LeftOut()
+    /// Rows for an essential stream that give no reason, and are stored for marketing mail instead.
+    package internal(set) var withoutReason: LeftOut = LeftOut()
     /// Rows whose suppression expires.
     public internal(set) var expiring = LeftOut()
     /// Rows that stop transactional mail.
@@ -205,6 +207,7 @@ extension QuellClient {
         answer.exceptions = body.tally(json["exceptions"])
         answer.unknownScopes = body.tally(json["unknown_scopes"])
         answer.importedAfterConsent = body.tally(json["imported_after_consent"])
+        answer.withoutReason = body.tally(json["without_reason"])
         answer.expiring = body.tally(json["expiring"])
         answer.transactional = body.tally(json["stops_transactional"])
         answer.resubscribed = body.tally(json["resubscribed"])
@@ -288,6 +291,7 @@ extension ImportAnswer {
         beforeConsent.add(next.beforeConsent)
         importedAfterConsent.add(next.importedAfterConsent)
         unknownScopes.add(next.unknownScopes)
+        withoutReason.add(next.withoutReason)
         expiring.add(next.expiring)
         exceptions.add(next.exceptions)
         transactional.add(next.transactional)
@@ -305,6 +309,7 @@ extension ImportAnswer {
         invalid += others.count
         beforeConsent.add(second.beforeConsent)
         transactional.add(second.transactional)
+        withoutReason.add(second.withoutReason)
         streams.formUnion(second.streams)
     }
 

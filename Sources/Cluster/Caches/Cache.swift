@@ -224,7 +224,8 @@ public struct Cache: Sendable {
         runningTime = instant.running
         switch event {
         case .linked(let link, let node, let distance):
-            guard links.count < Limits.holdersCount else { return effects.append(.end(link)) }
+            // One more, because a working connection closes only after its successor serves.
+            guard links.count <= Limits.holdersCount else { return effects.append(.end(link)) }
             var fresh = Link(link: link, node: node, heardNanos: now, provedNanos: now)
             fresh.distance = distance
             known = known.filter { now <= $0.value.endedNanos + Limits.clockMemoryNanos }

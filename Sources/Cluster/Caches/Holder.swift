@@ -87,6 +87,7 @@ public struct Holder: Sendable {
         let link: CacheLink
         /// Nil for a cache node that has the cluster key.
         let site: SiteTenants?
+        let linkedNanos: UInt64
         /// The number of change notifications for this cache node so far, including those dropped
         /// instead of sent.
         var count: UInt64 = 0
@@ -129,7 +130,6 @@ public struct Holder: Sendable {
     private var interest: Interest?
     private var lease = Lease.void
     private var purged: PurgeOrders = PurgeOrders()
-    private var links: [Int] = []
     /// The time of the previous event; it is read only when the simulator injects a deliberate bug.
     private var beforeNanos: UInt64 = 0
     /// Settings held back until the next heartbeat; always empty unless the simulator injects a
@@ -158,9 +158,9 @@ public struct Holder: Sendable {
     ) {
         defer { beforeNanos = now.bootNanos }
         switch event {
-        case .linked(let link, let registers): linked(link, registers, site: nil, &effects)
+        case .linked(let link, let registers): linked(link, registers, site: nil, now, &effects)
         case .linkedSite(let link, let registers, let site):
-            linked(link, registers, site: site, &effects)
+            linked(link, registers, site: site, now, &effects)
         case .offered(let link, let registers):
             if let at = place(link) { queue(registers, at, &effects) }
         case .unlinked(let link): unlinked(link)
@@ -185,6 +185,7 @@ public struct Holder: Sendable {
         _ link: CacheLink,
         _ registers: [Register],
         site: SiteTenants?,
+        _ now: Instant,
         _ effects: inout [HolderEffect]
     ) {
         for register in registers { notePurge(register) }
@@ -197,7 +198,7 @@ public struct Holder: Sendable {
         let tables = linksCount / Limits.interestLinksCount + 1
         while notes.linesCount < tables * bounds.interestLinesCount { notes.grow() }
         interest = notes
-        var guest = Guest(link: link, site: site)
+        var guest = Guest(link: link, site: site, linkedNanos: now.bootNanos)
         guest.owed = registers.filter { !$0.isSiteKey }
         let at = guests.firstIndex { $0 == nil } ?? guests.count
         if at == guests.count { guests.append(guest) } else { guests[at] = guest }
@@ -445,6 +446,9 @@ public struct Holder: Sendable {
     }
 
     /// Sends a change to each connection that has recently looked up one of its recipients.
+    ///
+    /// A subscription for all connections does not show that a site has asked about the recipient.
+    /// The site gets a gap in its notifications instead of the record, and so drops its entries.
     private mutating func tell(
         _ change: Change,
         _ now: Instant,
@@ -452,15 +456,31 @@ public struct Holder: Sendable {
     ) {
         guard let interest else { return }
         var items: [Int: [KeyedMark]] = [:]
+        var withheld: Set<Int> = []
+        var links: [Int] = []
         for n in 0..<change.markCount {
             let key = change.markKey(n)
-            let isForAll = interest.isForAll(key.person, now: now.bootNanos, links: &links)
+            let isForAll = interest.isForAll(key.person, now: now.bootNanos, links: &links) { at in
+                guard at < guests.count, let guest = guests[at], guest.site != nil else {
+                    return nil
+                }
+                let end: UInt64 = guest.linkedNanos + bounds.interestNanos
+                return end > now.bootNanos ? end : nil
+            }
             for at in isForAll ? Array(guests.indices) : links {
                 // A subscription can outlive its connection, or match another tenant's recipient.
                 guard at < guests.count, guests[at]?.site?.contains(key.person.tenant) != false
                 else { continue }
-                items[at, default: []].append(KeyedMark(key: key, mark: change.mark(n)))
+                if isForAll, guests[at]?.site != nil {
+                    withheld.insert(at)
+                } else {
+                    items[at, default: []].append(KeyedMark(key: key, mark: change.mark(n)))
+                }
             }
+        }
+        for at in withheld.sorted() {
+            guests[at]?.count += 1
+            beat(at, now, &effects)
         }
         for at in guests.indices {
             guard var guest = guests[at], let all = items[at] else { continue }
@@ -513,14 +533,19 @@ public struct Holder: Sendable {
             if !late.isEmpty {
                 send(.registers(count: guest.count, late, isLast: true), at, &effects)
             }
-            let beat = CacheBeat(
-                count: guest.count,
-                bootNanos: now.bootNanos,
-                stalenessNanos: lease.stalenessNanos(now: now.bootNanos),
-                load: UInt32(linksCount)
-            )
-            send(.beat(beat), at, &effects)
+            beat(at, now, &effects)
         }
+    }
+
+    private func beat(_ at: Int, _ now: Instant, _ effects: inout [HolderEffect]) {
+        guard let guest = guests[at] else { return }
+        let beat = CacheBeat(
+            count: guest.count,
+            bootNanos: now.bootNanos,
+            stalenessNanos: lease.stalenessNanos(now: now.bootNanos),
+            load: UInt32(linksCount)
+        )
+        send(.beat(beat), at, &effects)
     }
 
     /// Sends a message, or drops it if the buffer is full or settings are waiting.

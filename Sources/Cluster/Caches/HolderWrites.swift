@@ -30,7 +30,9 @@ extension Holder {
         // Return no records for an import: the cache node needs only the write IDs, and the records
         // would be as large as the import.
         let isList = write.drafts.contains { if case .list = $0 { true } else { false } }
-        let people = isList ? [] : Array(write.people.prefix(Limits.lookupPeopleCount))
+        var seen: Set<Person> = []
+        let distinct: [Person] = isList ? [] : write.people.filter { seen.insert($0).inserted }
+        let people: [Person] = Array(distinct.prefix(Limits.lookupPeopleCount))
         readWritten(write.id, outcome, people, link, &effects)
     }
 }

@@ -129,8 +129,15 @@ struct Interest: Sendable {
     ///   - person: the recipient whose record has changed.
     ///   - now: CLOCK_BOOTTIME.
     ///   - links: receives the indices of the connections.
+    ///   - earliestEnd: when a subscription that a connection made as it opened would end; nil to
+    ///     include those of earlier connections with its index.
     /// - Returns: true if all connections must be notified; `links` is then meaningless.
-    func isForAll(_ person: Person, now: UInt64, links: inout [Int]) -> Bool {
+    func isForAll(
+        _ person: Person,
+        now: UInt64,
+        links: inout [Int],
+        earliestEnd: (Int) -> UInt64? = { _ in nil }
+    ) -> Bool {
         links.removeAll(keepingCapacity: true)
         let (line, fingerprint) = place(person)
         let now = unit(now)
@@ -140,6 +147,7 @@ struct Interest: Sendable {
                 note.isLive(now)
             else { continue }
             if note.link == Self.allLinks { return true }
+            if let end = earliestEnd(Int(note.link)), !note.isLive(unit(end) &+ 1) { continue }
             links.append(Int(note.link))
         }
         return false

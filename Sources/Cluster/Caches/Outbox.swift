@@ -36,6 +36,7 @@ public struct Outbox: Sendable {
     /// The entries whose last attempt has no answer yet, oldest first.
     private var sent: [Recipient] = []
     private var usage: (all: Usage, functions: Usage) = (Usage(), Usage())
+    private var tenantCounts: [TenantID?: Int] = [:]
     private let limit: Usage
     private let bugs: SeededBugs
     /// How many writes found the outbox full.
@@ -59,7 +60,7 @@ public struct Outbox: Sendable {
     /// The number of entries.
     public var count: Int { entries.count }
 
-    /// Whether a recipient's click would find no room.
+    /// Whether only tenants with few entries still find room.
     public var isFull: Bool { usage.all.count >= limit.count || usage.all.bytes >= limit.bytes }
 
     /// When the oldest entry was requested, in milliseconds since 1970; visits every entry.
@@ -99,9 +100,23 @@ public struct Outbox: Sendable {
     }
 
     private func hasRoom(for write: HandedWrite) -> Bool {
-        guard write.isOfFunction else { return !isFull }
-        return !isFull && usage.functions.count < limit.count / 2
-            && usage.functions.bytes < limit.bytes / 2
+        // A further quarter is kept for tenants with few entries, whatever the others have filled.
+        let hasFew: Bool =
+            tenantCounts[write.keys.first?.person.tenant, default: 0] < limit.count / 64
+        let quarters: Int = hasFew ? 5 : 4
+        func fits(_ used: Usage, part: Int) -> Bool {
+            used.count < limit.count * quarters / 4 / part
+                && used.bytes < limit.bytes * quarters / 4 / part
+        }
+        return fits(usage.all, part: 1) && (!write.isOfFunction || fits(usage.functions, part: 2))
+    }
+
+    private mutating func account(for entry: Entry, times: Int) {
+        usage.all.add(entry, times: times)
+        if entry.write.isOfFunction { usage.functions.add(entry, times: times) }
+        let tenant: TenantID? = entry.write.keys.first?.person.tenant
+        let count: Int = tenantCounts[tenant, default: 0] + times
+        tenantCounts[tenant] = count > 0 ? count : nil
     }
 
     private mutating func insert(_ write: HandedWrite, sinceNanos: UInt64) {
@@ -110,16 +125,14 @@ public struct Outbox: Sendable {
         let entry: Entry = Entry(write: write, sinceNanos: sinceNanos, bytes: bytes.count)
         entries[write.id] = entry
         if write.hasNodeMadeID { byKeys[write.keys] = write.id }
-        usage.all.add(entry, times: 1)
-        if write.isOfFunction { usage.functions.add(entry, times: 1) }
+        account(for: entry, times: 1)
     }
 
     /// Removes the entry with this ID, and returns its write.
     mutating func remove(_ id: Recipient) -> HandedWrite? {
         guard let entry: Entry = entries.removeValue(forKey: id) else { return nil }
         if entry.write.hasNodeMadeID { byKeys[entry.write.keys] = nil }
-        usage.all.add(entry, times: -1)
-        if entry.write.isOfFunction { usage.functions.add(entry, times: -1) }
+        account(for: entry, times: -1)
         if let at = sent.firstIndex(of: id) { sent.remove(at: at) }
         if entries.isEmpty { (entries, byKeys, queue, queueStart) = ([:], [:], [], 0) }
         return entry.write

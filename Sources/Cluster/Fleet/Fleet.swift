@@ -103,6 +103,7 @@ public struct Fleet: Sendable {
             guard update.presence != .elsewhere, update.absentNanos < Limits.lostNodeNanos else {
                 return
             }
+            if update.report.isCache { makeRoom(atSiteOf: node) }
             if entries.count >= Limits.reportingNodesCount {
                 guard isRoute, let other = absent.popFirst() else { return }
                 entries[other] = nil
@@ -118,6 +119,17 @@ public struct Fleet: Sendable {
         if update.presence == .stopped { entry.isStopped = true }
         links.insert(link)
         store(entry, now: now)
+    }
+
+    /// Bounds the absent nodes of one site key, whose holder can invent any number of node IDs.
+    private mutating func makeRoom(atSiteOf node: NodeID) {
+        let key: UInt32 = SiteKey.id(of: node)
+        let others: Set<NodeID> = absent.filter { SiteKey.id(of: $0) == key }
+        guard key != 0, others.count >= Limits.siteLinksCount, let other = others.first else {
+            return
+        }
+        entries[other] = nil
+        absent.remove(other)
     }
 
     /// Forgets closed connections and old losses, and recognizes restarted cache nodes.

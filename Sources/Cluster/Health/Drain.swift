@@ -12,9 +12,12 @@ extension Limits {
     /// Nanoseconds that a needed voter waits for a lost majority to return: Kubernetes restarts
     /// another voter's container after 10 s, and the rest is for that node's start.
     static let majorityReturnNanos: UInt64 = 30_000_000_000
-    /// Nanoseconds that a drained node waits for its queued function calls: the wait must end,
-    /// because a node without a load balancer keeps receiving new calls.
+    /// Nanoseconds that a drained or stopping node waits for its queued function calls.
+    ///
+    /// A drained node may keep receiving new ones, and a service manager needs a bound.
     static let queuedCallsNanos: UInt64 = 120_000_000_000
+    /// Nanoseconds for a cache node to dial a node that has returned, and to receive a lease.
+    static let cacheReconnectNanos: UInt64 = 2_000_000_000
 }
 
 /// How far a voter has come on its way to a stop; the raw value is the cause of its note.
@@ -54,6 +57,8 @@ public struct Drain: Sendable {
     private var drainedAt: RunningTime = .distantPast
     private var majorityReturn: Deadline?
     private var callsEnd: Deadline?
+    private var returned: (voting: Set<UInt64>, ready: Set<UInt64>) = ([], [])
+    private var cachesReconnect: Deadline?
 
     /// A node that serves.
     public init() {}
@@ -61,6 +66,21 @@ public struct Drain: Sendable {
     /// Records SIGUSR1; a repeated signal changes nothing.
     public mutating func drained(at now: RunningTime) {
         if state == .serving { (state, drainedAt) = (.drained, now) }
+    }
+
+    /// Notes the connections to other voters that vote, and to full nodes that are ready.
+    ///
+    /// After a new one, a node with cache nodes stays until they have had time to connect there.
+    public mutating func observe(
+        voting: Set<UInt64>,
+        ready: Set<UInt64>,
+        hasCaches: Bool,
+        at now: RunningTime
+    ) {
+        if hasCaches, !voting.isSubset(of: returned.voting) || !ready.isSubset(of: returned.ready) {
+            cachesReconnect = Deadline(after: Limits.cacheReconnectNanos, from: now)
+        }
+        returned = (voting, ready)
     }
 
     /// Turns a yes into a no while function calls are queued on a drained node.
@@ -92,7 +112,11 @@ public struct Drain: Sendable {
             // A dropped connection or a slow disk must not end a long wait for good.
             if majorityReturn?.hasPassed(at: now) == false { answer = .recentlyNeeded }
         case .spare, .soleVoter, .allDraining: majorityReturn = nil
-        case .announcing, .recentlyNeeded, .callsQueued, .callsOverdue: break
+        case .announcing, .recentlyNeeded, .cachesReconnecting, .callsQueued, .callsOverdue: break
+        }
+        let isFree: Bool = [.spare, .soleVoter, .notVoting].contains(answer)
+        if isFree, cachesReconnect?.hasPassed(at: now) == false {
+            answer = .cachesReconnecting
         }
         answer = delaying(answer, forCalls: queuedCalls, at: now)
         if state == .drained || state == .waiting { state = answer.mayStop ? .mayStop : .waiting }

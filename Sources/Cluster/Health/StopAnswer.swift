@@ -22,6 +22,8 @@ public enum StopAnswer: Equatable, Sendable {
     case needed(without: [String])
     /// Waiting seems to protect nothing, but the majority needed this voter a moment ago.
     case recentlyNeeded
+    /// A full node has just returned, and this node's cache nodes may have no other connection.
+    case cachesReconnecting
     /// The majority does not need this node, but so many function calls have yet to run.
     case callsQueued(Int)
     /// So many function calls are still queued, but the wait for them has ended.
@@ -31,7 +33,7 @@ public enum StopAnswer: Equatable, Sendable {
     public var mayStop: Bool {
         switch self {
         case .spare, .soleVoter, .notVoting, .majorityLost, .allDraining, .callsOverdue: true
-        case .announcing, .needed, .recentlyNeeded, .callsQueued: false
+        case .announcing, .needed, .recentlyNeeded, .cachesReconnecting, .callsQueued: false
         }
     }
 
@@ -45,6 +47,7 @@ public enum StopAnswer: Equatable, Sendable {
         case .allDraining: "every reachable voter is draining"
         case .announcing: "the other voters are being told that this one is draining"
         case .recentlyNeeded: "the majority needed this voter a moment ago, and may recover"
+        case .cachesReconnecting: "cache nodes are reconnecting to a node that has just started"
         case .callsQueued(let count): "queued function calls have yet to run (\(count))"
         case .callsOverdue(let count):
             "the wait for queued function calls has ended; a stop may lose those left (\(count))"

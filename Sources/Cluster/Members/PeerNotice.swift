@@ -34,6 +34,8 @@ public struct NodeProfile: Equatable, Sendable {
     public var hasBackupsOnDataDisk: Bool
     /// The admin listener serves `/metrics` without a key.
     public var hasKeylessMetrics: Bool = true
+    /// The node has `site_listen`, or has not said that it lacks it.
+    public var mayServeSites: Bool = true
     /// Those of the node and of its cache nodes.
     public var limitations: Limitations = []
     /// The node's findings; nil while it has no connection.
@@ -71,6 +73,8 @@ public enum PeerNotice: Equatable, Sendable {
     /// A node's counts for a shadow. It is a `fleet` notice whose first byte release 0.7.0 does not
     /// know, so such a node ignores it; a new kind of message would end the connection.
     case shadow(ShadowReport, isRelayed: Bool)
+    /// The request counts of the sender or of one of its cache nodes, for a member.
+    case traffic(TrafficReport)
 
     /// Whether a frame is one of these messages.
     public static func isNotice(_ frame: Span<UInt8>) -> Bool {
@@ -95,6 +99,7 @@ public enum PeerNotice: Equatable, Sendable {
             var flags: UInt8 = profile.isAdminExposed ? 1 : 0
             if profile.hasBackupsOnDataDisk { flags |= 2 }
             if !profile.hasKeylessMetrics { flags |= 32 }
+            if !profile.mayServeSites { flags |= 64 }
             out.append(flags | profile.limitations.rawValue)
             profile.health?.encode(into: &out)
         case .wantLog(let number, let function):
@@ -126,6 +131,9 @@ public enum PeerNotice: Equatable, Sendable {
             update.report.encode(into: &out)
         case .shadow(let report, let isRelayed):
             out += [104, isRelayed ? 17 : 16]
+            report.encode(into: &out)
+        case .traffic(let report):
+            out += [104, 18]
             report.encode(into: &out)
         case .wantNodeLog(let number, let function, let node):
             out.append(105)
@@ -191,6 +199,10 @@ public enum PeerNotice: Equatable, Sendable {
                 self = .shadow(try ShadowReport(bytes, at: &cursor), isRelayed: first == 17)
                 return
             }
+            if first == 18 {
+                self = .traffic(try TrafficReport(bytes, at: &cursor))
+                return
+            }
             guard let presence = FleetUpdate.Presence(rawValue: first) else { throw .malformed }
             let nanos: UInt64 = try cursor.u64(bytes)
             let report: NodeReport = try NodeReport(bytes, at: &cursor)
@@ -215,6 +227,7 @@ public enum PeerNotice: Equatable, Sendable {
             hasBackupsOnDataDisk: flags & 2 != 0
         )
         profile.hasKeylessMetrics = flags & 32 == 0
+        profile.mayServeSites = flags & 64 == 0
         profile.limitations = NodeProfile.Limitations(rawValue: flags)
         if cursor.offset < bytes.count { profile.health = try HealthReport(bytes, at: &cursor) }
         self = .profile(profile)

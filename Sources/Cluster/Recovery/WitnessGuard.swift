@@ -5,6 +5,9 @@
 // lease from the other voters ends the wait, because they follow the same rule. Otherwise the wait
 // times out, unless the file is required and this data directory has written it before.
 //
+// The default file is beside the configuration, so its disk is mounted: if it is missing, it is
+// lost, and the node creates another once its wait has ended.
+//
 // The node keeps reading the file after the wait, so a disk that is mounted late still reveals a
 // rollback (Docs/decisions/0028-testimony.md).
 
@@ -38,6 +41,7 @@ package struct WitnessGuard: Sendable {
     var bug: Bug?
     private let isRequired: Bool
     private let isNewNode: Bool
+    private let isDefault: Bool
     private var reading: Reading = .pending
     /// A list from the file with writes that the node lacks; it stays if the file disappears.
     private var unmet: Testimony?
@@ -45,7 +49,8 @@ package struct WitnessGuard: Sendable {
     private var leased: HeldSet?
 
     /// `isNewNode` means that the data directory was empty at the start.
-    package init(isRequired: Bool, isNewNode: Bool) {
+    package init(isRequired: Bool, isNewNode: Bool, isDefault: Bool = false) {
+        self.isDefault = isDefault
         self.isRequired = isRequired
         self.isNewNode = isNewNode
     }
@@ -53,7 +58,7 @@ package struct WitnessGuard: Sendable {
     /// Whether the file lists writes that the node does not hold.
     package var lacksWrites: Bool { unmet != nil }
 
-    /// Whether only the existing file will do, so that the node does not create another.
+    /// Whether the wait for the file has no time limit.
     package var insistsOnFile: Bool { isRequired && isRecorded }
 
     /// Compares the file with the node's data, and reports missing writes to `hearing`.
@@ -86,7 +91,7 @@ package struct WitnessGuard: Sendable {
         guard !isWaiting, unmet == nil else { return nil }
         switch reading {
         case .pending, .unreadable: return nil
-        case .missing: return insistsOnFile ? nil : durable
+        case .missing: return insistsOnFile && !isDefault ? nil : durable
         case .foreign: return durable
         case .listing(let list):
             let both: Testimony = list.joined(durable)
@@ -104,7 +109,8 @@ package struct WitnessGuard: Sendable {
     private func mayContinueUnread(holding held: HeldSet) -> Bool {
         switch reading {
         case .foreign: return true
-        case .missing where isNewNode && !isRecorded || bug == .missingIsNew: return true
+        case .missing where (isNewNode || isDefault) && !isRecorded || bug == .missingIsNew:
+            return true
         // A slow disk gets its time even under a lease: the other voters may have no witness.
         case .pending where !hasTimedOut: return false
         default: break

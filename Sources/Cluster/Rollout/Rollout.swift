@@ -39,8 +39,12 @@ public struct Rollout: Sendable {
     /// What served last before each function's present version: after a rollback no register names
     /// it, and somebody may want it back.
     private(set) var left: [String: ArtifactDigest] = [:]
+    /// For each function, the latest upload of a version that this process has stopped serving.
+    private(set) var leftUploadMillis: [String: UInt64] = [:]
     /// Versions that no node may run any more.
     public internal(set) var banned: Set<ArtifactDigest> = []
+    /// On a site: the versions of tenants that its key does not cover.
+    public internal(set) var uncovered: Set<ArtifactDigest> = []
     private var erasedTenants: Set<String> = []
     var peers: [NodeID: [ArtifactDigest: ArtifactNotice]] = [:]
     /// Peers that sent something else under this name, or nothing: asked again after a while.
@@ -202,6 +206,7 @@ public struct Rollout: Sendable {
         case .vouched(let asOf): asOfNanos = asOf
         case .banned(let digests): ban(digests, into: &effects)
         case .erased(let tenants): erase(tenants)
+        case .uncovered(let digests): dropUncovered(digests, into: &effects)
         case .voters(let set): voters = set
         case .asked(let ticket, let name, let proposal):
             let deadline: Deadline = Deadline(after: Limits.pollNanos, from: runningTime)
@@ -234,6 +239,7 @@ public struct Rollout: Sendable {
             wanted[name] = nil
             running[name] = nil
             left[name] = nil
+            leftUploadMillis[name] = nil
             lacking.remove(name)
         }
         discardFetches { Rollout.owner(of: $0.name).map { tenants.contains(String($0)) } ?? false }
@@ -273,6 +279,7 @@ public struct Rollout: Sendable {
             if running[name]?.digest != target.digest {
                 reports.began(name, now: now)
                 left[name] = running[name]?.digest
+                leftUploadMillis[name] = max(leftUploadMillis[name] ?? 0, uploadMillis(left[name]))
             }
             running[name] = target
             effects.append(.activate(wish.activation, target))

@@ -48,6 +48,23 @@ extension Rollout {
         return activation.without(Set(lost + [digest]))
     }
 
+    /// A function's last upload, unless this node knows that it became active.
+    ///
+    /// After a restart, the node does not know that of a version that was rolled back.
+    public func unusedUpload(beside activation: Activation) -> ArtifactDigest? {
+        let used: UInt64 = max(
+            leftUploadMillis[activation.name] ?? 0,
+            uploadMillis(activation.digest ?? activation.previous)
+        )
+        return notices.filter { $0.name == activation.name && $0.publishedMillis > used }
+            .max { $0.publishedMillis < $1.publishedMillis }?.digest
+    }
+
+    /// When a version was last uploaded; 0 if this node does not have it.
+    func uploadMillis(_ digest: ArtifactDigest?) -> UInt64 {
+        digest.flatMap { artifacts[$0]?.publishedMillis } ?? 0
+    }
+
     /// Somebody has published an artifact again, here or at a peer: it is the newest now, and a
     /// node where it failed tries it once more.
     mutating func renew(_ notice: ArtifactNotice, into effects: inout [RolloutEffect]) {

@@ -191,6 +191,8 @@ public enum RolloutEvent: Equatable, Sendable {
     case banned(Set<ArtifactDigest>)
     /// The names of all erased tenants, whose functions no node keeps.
     case erased(tenants: Set<String>)
+    /// On a site: all versions that are known to belong to tenants that its key does not cover.
+    case uncovered(Set<ArtifactDigest>)
     /// The voters in force.
     case voters(VoterSet)
     /// An operator wants something of a function.

@@ -121,7 +121,8 @@ extension Rollout {
         var known = Array(artifacts.values)
         var holders: [ArtifactDigest: [NodeID]] = [:]
         for (node, notices) in peers.sorted(by: { $0.key.raw < $1.key.raw }) {
-            for notice in notices.values where !banned.contains(notice.digest) {
+            for notice in notices.values
+            where !banned.contains(notice.digest) && !uncovered.contains(notice.digest) {
                 if artifacts[notice.digest] == nil, holders[notice.digest] == nil {
                     known.append(notice)
                 }

@@ -61,6 +61,8 @@ public struct ArtifactNotice: Equatable, Sendable {
     public var state: ArtifactState
     /// The generation under which it serves; 0 when it does not.
     public var generation: UInt64
+    /// The tenant that its manifest names; a node reads it from its own copy, and never sends it.
+    public var owner: String?
 
     /// Puts a notice together.
     public init(

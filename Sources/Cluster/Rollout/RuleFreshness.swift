@@ -70,12 +70,14 @@ public struct RuleFreshness: Sendable {
     ///   - generation: that of the activation.
     ///   - running: nil if the worker has no version of the rule.
     ///   - classes: those of the running version, which count if the activation names none.
+    ///   - isCovered: false if the leases so far did not cover the rule's tenant.
     ///   - now: CLOCK_BOOTTIME.
     public mutating func compare(
         _ activation: Activation,
         generation: UInt64,
         running: RunningVersion?,
         classes: RuleClasses,
+        isCovered: Bool = true,
         now: UInt64
     ) {
         let name: String = activation.name
@@ -90,7 +92,7 @@ public struct RuleFreshness: Sendable {
             return lags[name] = nil
         }
         if bug == .secondDeployResets { lags[name] = nil }
-        var start: UInt64? = leaseNanos
+        var start: UInt64? = isCovered ? leaseNanos : nil
         if bug == .deadlineFromArrival || bug == .restartGivesGrace && start == nil { start = now }
         if bug == .postponesAtOnce { start = nil }
         let governed: RuleClasses =

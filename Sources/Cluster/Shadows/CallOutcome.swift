@@ -32,6 +32,8 @@ public struct OutcomeChange: Hashable, Sendable {
     public static let table: OutcomeChange = OutcomeChange(name: "table", direction: .other)
     /// A crash or 5xx where the active version succeeded.
     public static let fails: OutcomeChange = OutcomeChange(name: "fails", direction: .fails)
+    /// The deadline passed twice on a call that the active version answered.
+    static let timeout: OutcomeChange = OutcomeChange(name: "timeout", direction: .other)
     static let refuses: OutcomeChange = OutcomeChange(name: "refuses", direction: .less)
     static let accepts: OutcomeChange = OutcomeChange(name: "accepts", direction: .more)
 

@@ -49,11 +49,20 @@ public struct ShadowLedger: Sendable {
     public mutating func received(_ report: ShadowReport, now: RunningTime) {
         if let known = runs[report.shadow]?[report.run]?.report {
             guard report.sequence > known.sequence else { return }
-        } else if runs[report.shadow]?.count ?? 0 >= 2 * Limits.reportingNodesCount {
+        } else if isFull(for: report) {
             // The node then counts as silent, which stops a promotion.
             return
         }
         runs[report.shadow]?[report.run] = (report, now)
+    }
+
+    /// One site key, whose holder can invent processes, gets only a part of the room.
+    private func isFull(for report: ShadowReport) -> Bool {
+        guard let known = runs[report.shadow] else { return false }
+        let key: UInt32 = SiteKey.id(of: report.node)
+        let ownCount: Int = known.values.count { SiteKey.id(of: $0.report.node) == key }
+        return known.count >= 2 * Limits.reportingNodesCount
+            || key != 0 && report.isCache && ownCount >= 2 * Limits.siteLinksCount
     }
 
     /// The state of each node, by name.

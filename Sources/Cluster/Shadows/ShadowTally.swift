@@ -42,7 +42,7 @@ public struct ShadowTally: Equatable, Sendable {
     public var actingCalls: UInt64 = 0
     /// Those that the active version answered with 5xx.
     public var active5xx: UInt64 = 0
-    /// Calls for which the worker thread had no time or room, or on which the shadow timed out.
+    /// Calls for which the worker thread had no time or room, or that a circuit breaker blocked.
     public var skipped: UInt64 = 0
     /// Calls that were not compared because the active version crashed or timed out.
     public var activeFailed: UInt64 = 0
@@ -117,6 +117,14 @@ public struct ShadowTally: Equatable, Sendable {
         count(change, example)
         if let known = differences[change]?.example, example.isBetter(than: known) {
             differences[change]?.example = example
+        }
+    }
+
+    /// Counts a request, or the messages of one call, on which the shadow timed out twice.
+    public mutating func timedOut(_ callsCount: Int, atMillis: UInt64) {
+        for _ in 0..<callsCount {
+            (calls, outcomes, changed) = (calls + 1, outcomes + 1, changed + 1)
+            count(.timeout, Example(atMillis: atMillis))
         }
     }
 

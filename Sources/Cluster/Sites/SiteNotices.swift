@@ -10,6 +10,8 @@ extension Limits {
     static let siteCount: UInt64 = 1 << 36
     /// The findings of one node of a site; an honest node has fewer.
     static let siteFindingsCount: Int = 8
+    /// The loaded versions in a report that the upstream node lacks: those of recent deploys.
+    static let siteEarlyVersionsCount: Int = 8
 }
 
 extension SiteRights {
@@ -18,11 +20,15 @@ extension SiteRights {
     /// - Parameters:
     ///   - notice: what the node has sent.
     ///   - sender: the node as its hello describes it, with the key's ID in its own.
+    ///   - functions: the upstream node's.
+    ///   - installed: the names of the functions that the upstream node has without a deploy.
     ///   - owner: returns the tenant of the API key with this principal.
     /// - Returns: the verdict, which is never `refuse`.
     public func judge(
         _ notice: PeerNotice,
         from sender: NodeReport,
+        functions: Rollout,
+        installed: Set<String> = [],
         owner: (UInt64) -> TenantID?
     ) -> SiteVerdict<PeerNotice> {
         // The node does not know that its upstream node has replaced the first 32 bits of its ID.
@@ -37,13 +43,18 @@ extension SiteRights {
             guard update.presence == .own || update.presence == .stopped,
                 isSender(update.report.node), update.report.isCache
             else { return .ignore }
-            let report: NodeReport = sanitized(update.report, as: sender)
+            let report: NodeReport = sanitized(update.report, as: sender, functions, installed)
             return .pass(.fleet(FleetUpdate(update.presence, report)))
         case .shadow(let report, let isRelayed):
             guard !isRelayed, isSender(report.node), report.isCache,
-                covers(function: report.shadow.function)
+                covers(function: report.shadow.function, in: functions)
             else { return .ignore }
             return .pass(.shadow(sanitized(report, as: sender), isRelayed: false))
+        case .traffic(var report):
+            guard isSender(report.node) else { return .ignore }
+            report.node = sender.node
+            report.totals = report.totals.map { min($0, Limits.siteCount) }
+            return .pass(.traffic(report))
         case .wantLog, .wantNodeLog, .caches, .fullNodes, .purged: return .close
         }
     }
@@ -74,11 +85,27 @@ extension SiteRights {
         "function_arriving", "disk_space",
     ]
 
-    private func sanitized(_ claimed: NodeReport, as sender: NodeReport) -> NodeReport {
+    /// Every member keeps this report, so it names only what the upstream node has.
+    private func sanitized(
+        _ claimed: NodeReport,
+        as sender: NodeReport,
+        _ functions: Rollout,
+        _ installed: Set<String>
+    ) -> NodeReport {
         var report: NodeReport = sender
         (report.sequence, report.isReady) = (claimed.sequence, claimed.isReady)
-        report.loaded = Set(claimed.loaded.prefix(2 * Limits.artifactsCount))
-        for (name, var one) in claimed.functions where covers(function: name) {
+        // An unchanged report is not sent again, and a deploy may reach the site first.
+        let versions: Set<ArtifactDigest> = functions.named.union(functions.artifacts.keys)
+        let heads: Set<UInt64> = Set(versions.map(\.head))
+        report.loaded = heads.intersection(claimed.loaded)
+            .union(claimed.loaded.subtracting(heads).prefix(Limits.siteEarlyVersionsCount))
+        for (name, var one) in claimed.functions where covers(function: name, in: functions) {
+            let isDeployed: Bool =
+                one.running.digest.map {
+                    functions.function(of: $0) == name
+                        || functions.wanted[name]?.activation.names($0) == true
+                } ?? (functions.wanted[name] != nil)
+            guard isDeployed || installed.contains(name) else { continue }
             for counts in [\FunctionReport.total, \.active, \.trial] {
                 one[keyPath: counts] = one[keyPath: counts].capped(at: Limits.siteCount)
             }

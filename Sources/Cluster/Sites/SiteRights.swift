@@ -27,31 +27,35 @@ public struct SiteRights: Sendable {
         self.tenantID = tenantID
     }
 
-    /// Whether the site receives the function of this name.
-    public func covers(function name: String) -> Bool {
-        guard name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else { return false }
-        guard key.tenants.isLimited, let owner = Rollout.owner(of: name) else { return true }
-        return tenantID(String(owner)).map(key.tenants.contains) ?? false
+    /// Whether the site receives the function of this name; `functions` are the upstream node's.
+    public func covers(function name: String, in functions: Rollout) -> Bool {
+        name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
+            && (!key.tenants.isLimited || functions.owners(ofFunction: name).allSatisfy(covers))
+    }
+
+    /// Whether the upstream node has this version, and the site may have it too.
+    public func covers(version digest: ArtifactDigest, in functions: Rollout) -> Bool {
+        functions.function(of: digest) != nil
+            && functions.owner(ofVersion: digest).map(covers) ?? true
+    }
+
+    private func covers(tenant name: String) -> Bool {
+        !key.tenants.isLimited || tenantID(name).map(key.tenants.contains) ?? false
     }
 
     /// Judges a message from the site.
-    ///
-    /// `function` returns the name of the function that has a version with this digest.
-    public func judge(
-        _ message: CacheMessage,
-        function: (ArtifactDigest) -> String?
-    ) -> SiteVerdict<CacheMessage> {
+    public func judge(_ message: CacheMessage, functions: Rollout) -> SiteVerdict<CacheMessage> {
         switch message {
         case .lookup, .scan: key.tenants.coversRecipients(of: message) ? .pass(message) : .close
         case .write(let write, let isAgain):
             write.drafts.allSatisfy(permits)
                 ? .pass(.write(write.withoutDomainTag, isAgain: isAgain)) : .refuse(write.id)
         case .rollout(.want(let digest, _)):
-            function(digest).map(covers(function:)) == true ? .pass(message) : .ignore
+            covers(version: digest, in: functions) ? .pass(message) : .ignore
         case .rollout(.have(let notices)):
-            .pass(.rollout(.have(notices.filter { covers(function: $0.name) }.map(\.sanitized))))
+            .pass(.rollout(.have(permitted(notices, functions))))
         case .rollout(.report(let reports)):
-            .pass(.rollout(.report(permitted(reports, function: function))))
+            .pass(.rollout(.report(permitted(reports, functions))))
         case .rollout(.piece), .rollout(.poll), .rollout(.vote): .ignore
         case .counts(.rows(let rows)): .pass(.counts(.rows(rows.filter(permits))))
         // A false testimony would stop all mail.
@@ -64,26 +68,31 @@ public struct SiteRights: Sendable {
     /// The part of a message that the site may receive; nil for none.
     ///
     /// `SiteSettings` selects the settings, and `Holder` the notifications, which it must count.
-    public func outgoing(_ message: CacheMessage) -> CacheMessage? {
+    public func outgoing(_ message: CacheMessage, functions: Rollout) -> CacheMessage? {
         switch message {
         case .registers, .marks, .verdicts, .written, .beat, .news, .rollout(.piece): message
         case .rollout(.have(let notices)):
-            .rollout(.have(notices.filter { covers(function: $0.name) }))
+            .rollout(.have(notices.filter { covers(version: $0.digest, in: functions) }))
         case .rollout(.report(let reports)):
-            .rollout(.report(reports.filter { covers(function: $0.name) }))
+            .rollout(.report(reports.filter { covers(function: $0.name, in: functions) }))
         case .rollout(.want), .rollout(.poll), .rollout(.vote), .testimony, .counts, .lookup, .scan,
             .write:
             nil
         }
     }
 
+    /// A deploy may reach the site first, and this list ends with its connection.
+    private func permitted(_ notices: [ArtifactNotice], _ functions: Rollout) -> [ArtifactNotice] {
+        notices.filter {
+            covers(version: $0.digest, in: functions) || covers(function: $0.name, in: functions)
+        }.map(\.sanitized)
+    }
+
     /// Nodes keep a report until the function's next deploy, so its version must exist.
-    private func permitted(
-        _ reports: [TrialReport],
-        function: (ArtifactDigest) -> String?
-    ) -> [TrialReport] {
-        reports.filter { covers(function: $0.name) && function($0.digest) == $0.name }
-            .map(\.sanitized)
+    private func permitted(_ reports: [TrialReport], _ functions: Rollout) -> [TrialReport] {
+        reports.filter {
+            covers(function: $0.name, in: functions) && functions.function(of: $0.digest) == $0.name
+        }.map(\.sanitized)
     }
 
     private func permits(_ draft: Draft) -> Bool {

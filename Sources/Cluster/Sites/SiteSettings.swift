@@ -87,6 +87,8 @@ public struct SiteSettings: Sendable {
             var sent: [Register] = []
             for (old, new) in all {
                 let next: Register? = new?.isFor(tenants) == true ? new?.register : nil
+                // Only its owners have changed.
+                if let old, old.isFor(tenants), next == old.register { continue }
                 if let old, old.isFor(tenants), next?.wins(over: old.register) != true {
                     return nil
                 }
@@ -115,12 +117,13 @@ public struct SiteSettings: Sendable {
         _ names: some Sequence<[UInt8]>,
         from signatories: Signatories,
         _ material: some SiteKeyMaterial,
+        functions: Rollout,
         nowNanos: UInt64
     ) -> Changes {
         var changes: Changes = Changes()
         for name in names {
             let old: Entry? = offered[name]
-            let new: Entry? = signatories.believed[name].flatMap { Entry($0, material) }
+            let new: Entry? = signatories.believed[name].flatMap { Entry($0, material, functions) }
             let waiting: (entry: Entry, sinceNanos: UInt64)? = withheld.removeValue(forKey: name)
             if let new, new.hasKey, new.register.value != old?.register.value {
                 let isSame: Bool = waiting?.entry.register.value == new.register.value
@@ -154,12 +157,14 @@ public struct SiteSettings: Sendable {
 
 extension SiteSettings.Entry {
     /// Nil for a setting that no site receives.
-    fileprivate init?(_ stored: Register, _ material: some SiteKeyMaterial) {
+    fileprivate init?(_ stored: Register, _ material: some SiteKeyMaterial, _ functions: Rollout) {
         var (value, isFinal): ([UInt8], Bool) = (stored.value, stored.final)
         var (owners, hasKey): ([TenantID], Bool) = ([], false)
+        func tenantID(_ name: String) -> TenantID {
+            material.tenantID(named: name) ?? TenantID(raw: 0)
+        }
         func owner(of function: String) -> [TenantID] {
-            guard let name: Substring = Rollout.owner(of: function) else { return [] }
-            return [material.tenantID(named: String(name)) ?? TenantID(raw: 0)]
+            Rollout.owner(of: function).map { [tenantID(String($0))] } ?? []
         }
         switch stored.setting {
         case .tenant(let id, let name, _, _)?:
@@ -181,7 +186,8 @@ extension SiteSettings.Entry {
         case .function(var activation)?:
             // The grant is a copy of the deploy key's setting, which may be another tenant's.
             activation.grant = []
-            (value, owners) = (Setting.function(activation).value, owner(of: activation.name))
+            value = Setting.function(activation).value
+            owners = functions.owners(of: activation).map(tenantID)
         case .functionGrant(let name, let grant)?:
             owners = owner(of: name) + (grant.map { [$0.credential.tenant] } ?? [])
         case .ban(_, let name)?: owners = owner(of: name)

@@ -222,7 +222,7 @@ public struct StateStore: Sendable {
         return isKept ? .taken : .full
     }
 
-    /// How many messages to a recipient count towards a tenant's caps, under any lifetime.
+    /// How many messages to a recipient count towards a tenant's caps, of any rule and lifetime.
     public func messagesCount(of person: Person, nowMillis: UInt64) -> Int {
         let own = StateStoreID(tenant: person.tenant, function: Array("check".utf8), minutes: 0)
         return table.stores(like: own).reduce(0) {

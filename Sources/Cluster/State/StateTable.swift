@@ -62,8 +62,8 @@ struct StateTable {
     private var values: [UInt32: [UInt8]] = [:]
     private var lastValue: UInt32 = 0
     private var storeIndex: [StateStoreID: UInt16] = [:]
-    /// The stores of each tenant and function, which differ only in their lifetime.
-    private var lifetimes: [UInt64: [StateStoreID]] = [:]
+    /// The stores by their `tenantBits`.
+    private var tenantStores: [UInt64: [StateStoreID]] = [:]
     private(set) var shares: [StateShare] = []
     private var lifeIndex: [Origin: UInt16] = [:]
     private(set) var lives: [StateLife?] = []
@@ -97,8 +97,10 @@ struct StateTable {
         }
     }
 
-    /// The stores with the same tenant and function as this one, under any lifetime.
-    func stores(like store: StateStoreID) -> [StateStoreID] { lifetimes[store.raw >> 16] ?? [] }
+    /// The stores of all rules of this store's tenant, and of tenants with the same `tenantBits`.
+    func stores(like store: StateStoreID) -> [StateStoreID] {
+        tenantStores[store.tenantBits] ?? []
+    }
 
     /// The record at a place, whether it lives or not.
     func record(at place: StatePlace) -> StateRecord? { find(place).map { record(Int($0)) } }
@@ -152,14 +154,14 @@ struct StateTable {
         if isFull {
             let old: StateStoreID = shares[index].store
             let others: [StateStoreID] = stores(like: old).filter { $0 != old }
-            lifetimes[old.raw >> 16] = others.isEmpty ? nil : others
+            tenantStores[old.tenantBits] = others.isEmpty ? nil : others
             storeIndex[old] = nil
             shares[index] = StateShare(store: store)
         } else {
             shares.append(StateShare(store: store))
         }
         storeIndex[store] = UInt16(index)
-        lifetimes[store.raw >> 16, default: []].append(store)
+        tenantStores[store.tenantBits, default: []].append(store)
         return index
     }
 

@@ -39,8 +39,9 @@ extension Core {
         // So much was refused that nobody can tell what a suppression that ends would replace.
         let isBlind = forgone.isFull && request.drafts.contains(where: \.mayEnd)
         guard gate.hasRoom, !isBlind,
+            hasRoomBesideReserve(for: request) || !request.drafts.contains(where: \.isOfSender),
             pending.count + request.drafts.count <= bounds.pendingChangesCount,
-            request.stamp == nil || remembered.count < Limits.rememberedRequestsCount
+            request.stamp == nil || remembered.count < 2 * Limits.rememberedRequestsCount
         else { return effects.append(.refuse(request.ticket, .busy)) }
         let dots = mint(request, now: now, into: &effects)
         gate.wait(request.ticket, for: dots, policy: request.policy, now: now, into: &effects)

@@ -1,8 +1,8 @@
 // When a node that was asked to stop may exit. The node and the simulator share this rule.
 //
 // The node stops accepting connections, but keeps its peer connections. It exits when every write
-// in progress has its response and the voters have every write that it acknowledged. The caller
-// limits the wait to `Limits.stopNanos`.
+// in progress has its response and the voters have every write that it acknowledged.
+// `StopDeadline` limits the wait.
 
 /// The state of a node that is stopping.
 public struct OrderlyStop: Sendable {
@@ -33,5 +33,27 @@ public struct OrderlyStop: Sendable {
     /// Whether waiting longer would make no write more durable.
     public var mayExit: Bool {
         waitingCount == 0 && (owedCount == 0 || !hasPeers || bugs.has(.stopLeavesOwed))
+    }
+}
+
+/// When a stopping node exits although requests or writes are unfinished.
+///
+/// A queued function call may be an opt-out that its caller does not repeat, so the time for the
+/// last writes begins only when the queues are empty. Times are readings of the kernel's clock,
+/// by which a service manager kills the node.
+public struct StopDeadline: Sendable {
+    private let callsEndNanos: UInt64
+    private var endNanos: UInt64
+
+    /// Starts the wait.
+    public init(nowNanos: UInt64) {
+        callsEndNanos = nowNanos + Limits.queuedCallsNanos
+        endNanos = nowNanos + Limits.stopNanos
+    }
+
+    /// Whether the node must exit now; queued calls postpone that.
+    public mutating func hasPassed(nowNanos: UInt64, queuedCalls: Int) -> Bool {
+        if queuedCalls > 0 { endNanos = min(nowNanos, callsEndNanos) + Limits.stopNanos }
+        return nowNanos >= endNanos
     }
 }

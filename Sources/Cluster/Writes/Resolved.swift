@@ -84,7 +84,7 @@ public struct Resolved: Hashable, Sendable {
         case .left where !isTransactional, .stopWithoutReason where !isTransactional:
             self.init(.unsubscribe, scope)
         case .left where isSpared || isWholeEssential, .staffBlock where isSpared,
-            .stopWithoutReason where isSpared:
+            .stopWithoutReason where isSpared || isWholeEssential:
             self.init(.unsubscribe, .tenant)
         // An unsubscribe does not stop transactional mail.
         case .left, .staffBlock, .stopWithoutReason: self.init(.manual, scope)

@@ -415,10 +415,7 @@ struct PeopleReader: Sendable {
         _ batch: inout ListBatch
     ) -> SecondRecord? {
         let defaultReason: Reason = states.options.reason ?? .imported
-        let isNarrow: Bool =
-            first == nil && defaultReason == .imported && isForEssentialStream(cells)
-        guard let objection = states.objection(beside: first ?? defaultReason, isNarrow: isNarrow)
-        else { return nil }
+        guard let objection = states.objection(beside: first ?? defaultReason) else { return nil }
         var reason: Reason =
             reasonWithoutGuess(objection.reason, cells, [objection.place], line) { _ in
                 objection.reasonsOfColumns

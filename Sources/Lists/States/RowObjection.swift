@@ -23,15 +23,13 @@ struct RowObjection {
 
 extension ListStates {
     /// The strongest objection of the row that was judged last, unless `stored` is as strong.
-    ///
-    /// With `isNarrow`, the stored record stops only one stream, so an equal objection counts too.
-    func objection(beside stored: Reason, isNarrow: Bool) -> RowObjection? {
+    func objection(beside stored: Reason) -> RowObjection? {
         guard stored != .erasure, stored != .pause else { return nil }
         // If only one cell stops mail, the row's own record stores what that cell says.
         let stopsCount: Int = cells.count { $0.state.verdict == .stop || isMatch($0) }
         guard stored.isBounce || stopsCount > 1 else { return nil }
         func rank(_ cell: Cell) -> Int { (reason(ofObjection: cell) ?? .imported).precedence }
-        let limit: Int = stored.isBounce ? .max : stored.precedence + (isNarrow ? 1 : 0)
+        let limit: Int = stored.isBounce ? .max : stored.precedence
         var strongest: Cell?
         for cell in cells where rank(cell) < strongest.map(rank) ?? limit && isObjection(cell) {
             strongest = cell

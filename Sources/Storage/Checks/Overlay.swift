@@ -233,7 +233,11 @@ public struct Overlay: Sendable {
 extension [Overlay.Entry] {
     /// Adds a mark, in key order.
     fileprivate mutating func merge(_ entry: Overlay.Entry) {
-        let at = firstIndex { $0.key >= entry.key } ?? count
+        var (at, end): (Int, Int) = (0, count)
+        while at < end {
+            let middle: Int = (at + end) / 2
+            if self[middle].key < entry.key { at = middle + 1 } else { end = middle }
+        }
         if at < count, self[at].key == entry.key {
             self[at].mark.merge(entry.mark)
         } else {

@@ -1,7 +1,8 @@
 // `quell backup --check`: whether backups can be restored, as far as that shows without a key.
 //
 //     a file       it is read to its end; of an increment also those beside it that it adds to
-//     a directory  all backups in it, and whether any adds to one that is not there
+//     a directory  all backups in it, and whether any adds to one that is not there;
+//                  also whether a drill has written into it
 
 import Backups
 import CommandSupport
@@ -15,10 +16,20 @@ struct BackupCheck {
 
     func run() throws {
         var (links, faults) = try named()
+        let clusters: [BackupHistories] = Dictionary(grouping: links, by: \.head.clusterID)
+            .sorted { $0.key < $1.key }.map { BackupHistories($0.value) }
+        // A file's history is shown only where there are several.
+        var histories: [String: String] = [:]
+        for group in clusters.filter({ $0.groups.count > 1 }).flatMap(\.groups) {
+            for link in group.links { histories[link.path] = group.history.name }
+        }
         links.removeAll { link in
             do throws(BackupFault) {
                 let head = try BackupFile.check(link.path)
-                if !isJSON { print(head.line(link.path, state: "is intact")) }
+                let history: String? = histories[link.path].map {
+                    Terminal.words(" (history \($0))", piped: "\thistory \($0)")
+                }
+                if !isJSON { print(head.line(link.path, state: "is intact") + (history ?? "")) }
                 return false
             } catch {
                 faults.append("\(link.path) \(error)")
@@ -27,8 +38,18 @@ struct BackupCheck {
         }
         let chains = BackupChains(links)
         faults += chains.holes
+        let rivals: [BackupHistories] = clusters.filter { $0.groups.last.map($0.hasRival) ?? false }
+        faults += rivals.map {
+            "a second live history, such as a drill's, has written backups here. Stop that cluster "
+                + "and delete its files; until then, `quell restore` needs one of:" + $0.listing
+        }
         if isJSON {
-            let rows: [JSONValue] = links.map { JSONValue(members: $0.head.members($0.path)) }
+            let rows: [JSONValue] = links.map { (link: BackupChains.Link) -> JSONValue in
+                let history: [(String, JSONValue)]? = histories[link.path].map {
+                    [("history", .string($0))]
+                }
+                return JSONValue(members: link.head.members(link.path) + (history ?? []))
+            }
             print(
                 JSONValue(members: [
                     ("backups", .array(rows)), ("whole_until", .time(chains.wholeText)),
@@ -42,7 +63,7 @@ struct BackupCheck {
             links.contains { $0.head.parent == nil }
             ? "; the other backups are complete until \(chains.wholeText)"
             : "; increments alone cannot be restored"
-        throw Failure(.no, last + (links.isEmpty ? "" : rest))
+        throw Failure(.no, last + (links.isEmpty || !rivals.isEmpty ? "" : rest))
     }
 
     /// The files to read, the oldest first, and what is wrong already.

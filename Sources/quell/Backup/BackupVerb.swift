@@ -24,8 +24,9 @@ struct Backup: ParsableCommand {
             The file is encrypted and can be read only with the recovery key from `quell init`.
 
             Exit code 0: the backup has every write that was acknowledged before the command \
-            started. 1: --check found a damaged file, or an increment whose parent is missing. 2: \
-            the node is damaged or cannot reach a majority of voters, so opt-outs may be missing.
+            started. 1: --check found a damaged file, an increment whose parent is missing, or a \
+            second live history, such as a drill's. 2: the node is damaged or cannot reach a \
+            majority of voters, so opt-outs may be missing.
 
             EXAMPLE
               quell backup --to /mnt/backups --keep 14
@@ -57,7 +58,7 @@ struct Backup: ParsableCommand {
         name: .long,
         help: """
             Keep this many full backups and their increments in the --to directory; delete older \
-            ones.
+            ones. Backups of another history are deleted after 30 days without a new one.
             """
     )
     var keep: Int?
@@ -113,15 +114,22 @@ struct Backup: ParsableCommand {
         }
     }
 
-    /// The head of the backup before this one; nil for none.
-    private func last() throws -> BackupHead? {
+    /// The head of the backup before this one, if possible of the node's history; nil for none.
+    private func last(of client: QuellClient) throws -> BackupHead? {
         if let after {
             do throws(BackupFault) { return try BackupFile(after).head } catch {
                 throw Failure(.configuration, "\(after) \(error)")
             }
         }
         guard let to, BackupFolder.isFolder(to) else { return nil }
-        return BackupChains(try BackupFolder.backups(in: to, of: nil).found).newestWhole?.head
+        var found: [BackupChains.Link] = try BackupFolder.backups(in: to, of: nil).found
+        let histories: BackupHistories = BackupHistories(found)
+        if histories.groups.count > 1, let name: String = try client.recovery().history,
+            let own: BackupHistories.Group = BackupHistory(name: name).flatMap(histories.group)
+        {
+            found = own.links
+        }
+        return BackupChains(found).newestWhole?.head
     }
 
     private func write(toFileAt path: String) throws -> (head: BackupHead, isWhole: Bool) {
@@ -170,7 +178,7 @@ struct Backup: ParsableCommand {
         if isFolder, isWhole, let keep {
             let (found, strange) = try BackupFolder.backups(in: path, of: head.clusterID)
             for (path, fault) in strange { note("quell: \(path) \(fault); it was not removed") }
-            for old in BackupChains(found).expired(keeping: keep) {
+            for old in BackupHistories(found).expired(keeping: keep, after: head) {
                 guard unsafe unlink(old) == 0 else {
                     throw Failure(.configuration, "\(old): cannot be removed; remove it by hand")
                 }
@@ -189,15 +197,15 @@ struct Backup: ParsableCommand {
         var limits = ClientLimits()
         limits.answerMillis = 600_000  // the last piece waits until the backup was restored once
         limits.answerBytes = 64 << 20
-        let (before, adds) = (try last()?.hex, increment || after != nil)
+        let adds: Bool = increment || after != nil
         var refusal: Failure?
         for address in doors.ordered {
             let client: QuellClient
             let backup: BegunBackup
-            do throws(ClientError) {
+            do {
                 client = try QuellClient(address: address, key: doors.key, limits: limits)
-                backup = try client.beginBackup(after: before, isIncrement: adds)
-            } catch {
+                backup = try client.beginBackup(after: last(of: client)?.hex, isIncrement: adds)
+            } catch let error as ClientError {
                 refusal = Failure(error)
                 continue
             }

@@ -19,6 +19,10 @@ struct RestoreVerb: ParsableCommand {
             All sources are merged. When root restores, the files get the owner of the data \
             directory, so that the service can open them.
 
+            Each restore begins a new history, and two histories are never merged. The newest is \
+            restored. If an older one has backups from after the newest began, as production has \
+            after a drill, the command lists them, and you choose one with --history.
+
             Links, API keys and functions are preserved. The restored cluster gets a new cluster \
             key and a new admin key, so old nodes cannot connect to it. It may lack recent \
             opt-outs, so it fails closed until you run `quell recover accept`.
@@ -63,6 +67,11 @@ struct RestoreVerb: ParsableCommand {
     var until: String?
     @Option(
         name: .long,
+        help: "History to restore: original, or the time of the restore that began it."
+    )
+    var history: String?
+    @Option(
+        name: .long,
         help: "User, or UID:GID, that runs the node. (default: the owner of the data directory)"
     )
     var owner: String?
@@ -88,6 +97,14 @@ struct RestoreVerb: ParsableCommand {
                 )
             }
             return millis
+        }
+        let chosen: BackupHistory? = history.flatMap(BackupHistory.init(name:))
+        if let history, chosen == nil {
+            throw Failure(
+                .usage,
+                "--history: `\(history)` is neither `original` nor a time; `quell backup --check` "
+                    + "lists the histories"
+            )
         }
         let named: RestoredOwner.IDs? = try owner.map(RestoredOwner.ids)
         let ofDirectory = RestoredOwner(of: directory, named: named)
@@ -121,7 +138,8 @@ struct RestoreVerb: ParsableCommand {
             name: name,
             zone: zone,
             endsAdminKeys: endAdminKeys,
-            untilMillis: untilMillis
+            untilMillis: untilMillis,
+            history: chosen
         )
         let done: Restored
         do throws(RestoreFailure) { done = try order.run() } catch {
@@ -178,7 +196,7 @@ struct RestoreVerb: ParsableCommand {
         }
         print(
             "start it with: quell serve --name \(name) --zone \(zone) --data \(directory) "
-                + "--cluster-key \(keys)/cluster.key"
+                + "--cluster-key \(keys)/cluster.key --public-url URL"
         )
         print(
             "then import newer opt-outs from your email provider, and run `quell recover "

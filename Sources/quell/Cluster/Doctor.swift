@@ -69,7 +69,7 @@ struct Doctor: ParsableCommand {
             // The node's own text asks for an admin key, which does not belong on an edge machine.
             let text: String =
                 edge && failure.code == .notPermitted
-                ? "the node refuses the key: use an active `view` key that is not tenant-only"
+                ? "the node refuses the key: use an active `view` key with --no-tenant-only"
                 : "the cluster: \(failure.description)"
             found.append(.unseen(text))
         }
@@ -280,9 +280,14 @@ enum ClusterCheck {
             found += try together(doors) + ExposureCheck.findings(doors)
             found += EngineCheck.findings(doors) + unfinishedRollouts(doors)
         }
-        let hasLoss: Bool = seen.notes.contains { $0.cause == "cache_lost" }
+        let hasLoss: Bool = seen.notes.contains {
+            ["cache_lost", "site_revoked"].contains($0.cause)
+        }
         if !atEdge, !hasLoss, found[before...].allSatisfy({ $0.kind == .note }) {
             found.append(.good("all nodes are ready"))
+        }
+        found += seen.nodes.compactMap { node in
+            node.lastComparisons.map { .good("\(node.name) \($0)") }
         }
         // The preconditions have the same finding as a warning.
         found += seen.notes.filter { $0.cause != "grant_inactive" }.map { Finding($0) }

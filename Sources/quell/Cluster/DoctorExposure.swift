@@ -38,9 +38,7 @@ enum ExposureCheck {
         if !checkup.essentialWithTopics.isEmpty {
             found.append(essentialWithTopics(subject(checkup.essentialWithTopics)))
         }
-        if !checkup.nodesShowingTenants.isEmpty {
-            found.append(keylessMetrics(on: checkup.nodesShowingTenants))
-        }
+        found += checkup.leakedLinkSecrets.map(leakedLinkSecret)
         let unmet: [Finding] = checkup.unmetPreconditions.map { Finding($0) }
         return found + notes(about: checkup) + shortened(unmet) + nearLimits(of: checkup)
     }
@@ -61,13 +59,14 @@ enum ExposureCheck {
         return shared + shortened(ofTenants)
     }
 
-    private static func keylessMetrics(on nodes: [String]) -> Finding {
+    private static func leakedLinkSecret(_ id: String) -> Finding {
         Finding(
-            kind: .note,
-            problem: "a tenant's staff can log in to the console, and on \(list(nodes)) its port "
-                + "shows the names and traffic of all tenants at /metrics without a key",
-            next: "set `admin_metrics_auth: true`, and scrape the port of `metrics_listen`",
-            cause: "keyless_metrics"
+            kind: .bad,
+            problem: "a leaked cluster key has exposed the link secret \(id), with which an "
+                + "attacker can remove any suppression, including a legal block",
+            next: "run `quell link-secret add` and `quell backup --to DIR` once, then `quell "
+                + "link-secret rm \(id)`",
+            cause: "leaked_link_secret"
         )
     }
 
@@ -132,7 +131,8 @@ enum ExposureCheck {
         var found: [Finding] = []
         // The nodes of `quell dev` each link to their own port.
         if urls.count > 1, !urls.allSatisfy({ $0.url.hasPrefix("http://127.0.0.1:") }) {
-            let each: String = urls.map { "\($0.url) on \($0.names)" }.joined(separator: "; ")
+            let each: String = urls.map { "\($0.url.isEmpty ? "none" : $0.url) on \($0.names)" }
+                .joined(separator: "; ")
             found.append(.bad("public_url differs (\(each)): set the same URL on every node"))
         }
         found += urls.filter { !$0.url.hasPrefix("https://") }.map {
@@ -160,7 +160,13 @@ enum ExposureCheck {
     }
 
     private static func notHTTPS(_ url: String, of owner: String) -> Finding {
-        .warning(
+        guard !url.isEmpty else {
+            return .warning(
+                "\(owner): public_url is not set, so marketing mail of tenants without their own "
+                    + "domain is refused: set an https:// URL"
+            )
+        }
+        return .warning(
             "\(owner): public_url \(url) is not https, which one-click unsubscribe requires: set "
                 + "an https:// URL"
         )

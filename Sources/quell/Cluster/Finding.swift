@@ -65,7 +65,7 @@ extension NodeStatus {
     /// The causes of findings about edge nodes.
     static let edgeCauses: Set<String> = [
         "rule_overdue", "outbox", "outbox_disk", "outbox_set_aside", "fragile_edge", "far_edge",
-        "outbox_unsent", "not_advancing", "function_arriving",
+        "not_advancing", "function_arriving",
     ]
 
     /// Prints the findings with these causes on standard error, beside another command's result.

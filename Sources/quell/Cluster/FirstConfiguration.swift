@@ -46,12 +46,19 @@ struct FirstConfiguration: ParsableArguments {
         help: "Failure domain of this node, such as an availability zone. (default: z1)"
     )
     var zone: String?
-    @Option(name: .long, help: "Base URL of unsubscribe links, such as https://u.example.com.")
+    @Option(name: .long, help: "Region of this node, such as a site's city. (default: local)")
+    var region: String?
+    @Option(
+        name: .long,
+        help: "Base URL of unsubscribe links, such as https://u.example.com; required."
+    )
     var publicURL: String?
     @Option(name: .long, help: "PEM file with the node's certificate chain; turns on TLS.")
     var tlsCert: String?
     @Option(name: .long, help: "PEM file with the certificate's key.")
     var tlsKey: String?
+    @Flag(name: .long, help: "Let other machines reach the HTTP and RESP ports without TLS.")
+    var insecureListen: Bool = false
     @Option(
         name: .long,
         help: "Configuration file to write. (default: /etc/quell/quell.yaml or ./quell.yaml)"
@@ -71,7 +78,7 @@ struct FirstConfiguration: ParsableArguments {
         let isPackage = folder == InstalledNode.folder
         // The node rereads a site key, so that cannot be among the files that only root can read.
         let keys = siteKey == nil ? folder + "/keys" : folder + "/site.key"
-        let settings = settings(
+        let settings = try settings(
             own,
             hosts,
             directory: isPackage ? InstalledNode.dataDirectory : folder + "/quell-data",
@@ -93,8 +100,8 @@ struct FirstConfiguration: ParsableArguments {
             )
         }
         let founder = join.flatMap { Target.addresses($0).first } ?? hosts.first?.name ?? own
-        let files: FoundingFiles? = config.isFounder ? FoundingFiles(config, file: place) : nil
-        do throws(ConfigError) { try files?.requireNoLostCluster() } catch {
+        let files: FoundingFiles = FoundingFiles(config, file: place)
+        do throws(ConfigError) { if config.isFounder { try files.requireNoLostCluster() } } catch {
             throw Failure(.configuration, error.description)
         }
         if let siteKey {
@@ -102,22 +109,16 @@ struct FirstConfiguration: ParsableArguments {
         } else {
             try makeKeys(in: keys, founder: founder, own)
         }
-        do throws(ConfigError) { try files?.authorize(for: isPackage ? "quell" : nil) } catch {
-            throw Failure(.configuration, error.description)
-        }
+        do throws(ConfigError) {
+            if !config.isCache { try files.createFolder(for: isPackage ? "quell" : nil) }
+            if config.isFounder { try files.authorize() }
+        } catch { throw Failure(.configuration, error.description) }
         let lines = settings.map { "\($0.rawValue): \(FirstConfiguration.yaml($1))" }
         let text = (FirstConfiguration.head + lines).joined(separator: "\n") + "\n"
         try Files.create(place, Array(text.utf8), mode: 0o644)
         // The mask of root's shell must not hide it from the node's own user.
         guard unsafe chmod(place, 0o644) == 0 else {
             throw Failure(.configuration, "\(place): its mode cannot be set; check the directory")
-        }
-        if settings.contains(where: { $0.0 == .insecureListen }) {
-            note(
-                "warning: the configuration has `insecure_listen: true`, so API keys and addresses "
-                    + "cross the network unencrypted; set `tls_cert` and `tls_key`, or keep the "
-                    + "ports on a private network"
-            )
         }
         print("This node's configuration is in \(place), and its keys are in \(keys).\nNext:")
         if FileManager.default.fileExists(atPath: keys + "/recovery.key") {
@@ -129,9 +130,6 @@ struct FirstConfiguration: ParsableArguments {
                 "- Copy \(keys)/cluster.key to \(name), and run the same command there with "
                     + "--name \(name)"
             )
-        }
-        if publicURL == nil {
-            print("- Set public_url in the configuration. Unsubscribe links start with that URL.")
         }
         let hasUnit = isPackage && FileManager.default.fileExists(atPath: "/run/systemd/system")
         let start: String =
@@ -181,11 +179,12 @@ struct FirstConfiguration: ParsableArguments {
         _ hosts: [(name: String, host: String)],
         directory: String,
         keyFile: String
-    ) -> [(ConfigKey, String)] {
+    ) throws(Failure) -> [(ConfigKey, String)] {
         var settings: [(ConfigKey, String)] = [
             (.name, own), (.zone, zone ?? "z1"), (.dataDirectory, directory),
             (siteKey == nil ? .clusterKey : .siteKey, keyFile),
         ]
+        if let region { settings.append((.region, region)) }
         var others = hosts.filter { $0.name != own }.map(\.host)
         if let join {
             others = Target.addresses(join)
@@ -203,25 +202,40 @@ struct FirstConfiguration: ParsableArguments {
             settings.append((.join, links.joined(separator: ",")))
         }
         if let host = host ?? hosts.first(where: { $0.name == own })?.host {
-            settings += doors(at: host)
+            settings += try doors(at: host)
         }
+        if insecureListen { settings.append((.insecureListen, "true")) }
         for case (let key, let paths?) in [(ConfigKey.tlsCert, tlsCert), (.tlsKey, tlsKey)] {
             let files: [String] = paths.split(separator: ",").map { absolute(String($0)) }
             settings.append((key, files.joined(separator: ",")))
         }
-        if let publicURL { settings.append((.publicURL, publicURL)) }
-        return settings
+        guard let publicURL else {
+            throw Failure(
+                .usage,
+                "--public-url: give the URL at which recipients open unsubscribe links, such as "
+                    + "https://unsubscribe.example.com; use the same on every node"
+            )
+        }
+        return settings + [(.publicURL, publicURL)]
     }
 
     /// Where the node listens, and what others dial.
-    private func doors(at host: String) -> [(ConfigKey, String)] {
+    private func doors(at host: String) throws(Failure) -> [(ConfigKey, String)] {
         // A name is dialed and not bound: the node then listens at every address.
         let isName = !host.contains(":") && host.contains { !$0.isNumber && $0 != "." }
         var doors: [(ConfigKey, String)] = [(.listen, isName ? "0.0.0.0" : host)]
         if isName { doors.append((.advertise, host)) }
         // Several nodes on one machine have an address of 127.0.0.0/8 each, for all ports.
         if tlsCert == nil, !host.hasPrefix("127."), host != "::1" {
-            doors += [(.adminListen, "127.0.0.1"), (.insecureListen, "true")]
+            guard insecureListen else {
+                throw Failure(
+                    .usage,
+                    "\(voters == nil ? "--host" : "--voters"): other machines would send API keys "
+                        + "and addresses to \(host) unencrypted; pass --tls-cert and --tls-key, or "
+                        + "on a private network --insecure-listen"
+                )
+            }
+            doors.append((.adminListen, "127.0.0.1"))
         }
         return doors
     }

@@ -17,7 +17,7 @@ struct Init: ParsableCommand {
             file.
 
             EXAMPLE
-              quell init
+              quell init --public-url https://unsubscribe.example.com
               quell serve --config quell.yaml
             """
     )

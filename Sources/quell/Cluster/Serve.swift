@@ -19,14 +19,15 @@ struct Serve: ParsableCommand {
             On SIGHUP, the node reloads its certificates, log settings and limits, and logs the \
             changed keys that need a restart.
 
-            On SIGTERM, the node finishes its current requests, writes a checkpoint and exits with \
-            code 0. Exit code 75 means a temporary failure, such as a port in use or a full disk. \
-            Exit code 78 means an invalid configuration.
+            On SIGTERM, the node finishes its current requests, runs its queued function calls for \
+            up to two minutes, writes a checkpoint and exits with code 0. Exit code 75 means a \
+            temporary failure, such as a port in use or a full disk. Exit code 78 means an invalid \
+            configuration.
 
             EXAMPLE: the first node of a new cluster
               quell init keys
               quell serve --bootstrap --name n1 --data /var/lib/quell \\
-                --cluster-key keys/cluster.key
+                --cluster-key keys/cluster.key --public-url https://u.example.com
             """
     )
 
@@ -75,7 +76,7 @@ struct Serve: ParsableCommand {
     var metricsListen: String?
     @Option(
         name: .long,
-        help: "Require an admin key for /metrics on the admin port: true or false. (default: false)"
+        help: "Require an admin key for /metrics from loopback too: true or false. (default: false)"
     )
     var adminMetricsAuth: String?
     @Option(name: .long, help: "IP address of a plain listener for ACME challenges. (default: off)")
@@ -285,6 +286,11 @@ struct Serve: ParsableCommand {
     var accessLog: String?
     @Option(
         name: .long,
+        help: "Where to log why rules stopped mail: off, stdout or a file. (default: off)"
+    )
+    var decisionLog: String?
+    @Option(
+        name: .long,
         help: "What to copy from functions' logs: off, failures or all. (default: off)"
     )
     var functionLog: String?
@@ -333,7 +339,7 @@ struct Serve: ParsableCommand {
             (.pullRate, pullRate), (.policy, writePolicy), (.publicURL, publicURL),
             (.functions, functions),
             (.functionsFolder, functionsDir), (.stateMemory, stateMemory), (.logLevel, logLevel),
-            (.functionLog, functionLog),
+            (.functionLog, functionLog), (.decisionLog, decisionLog),
             (.logFormat, logFormat), (.accessLog, accessLog), (.httpListen, httpListen),
             (.respListen, respListen), (.peerListen, peerListen), (.metricsListen, metricsListen),
             (.acmeListen, acmeListen), (.acmeFolder, acmeDir), (.tlsCert, tlsCert),

@@ -23,7 +23,7 @@ struct UpgradeVerb: ParsableCommand {
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show each member's format version, and the features that wait."
+            abstract: "Show each node's format version, and the features that wait."
         )
         @OptionGroup var options: RegisterOptions
 
@@ -41,8 +41,15 @@ struct UpgradeVerb: ParsableCommand {
                 let format: String? = row.runs.map { Terminal.words("\($0)", piped: "runs \($0)") }
                 table.add([row.name, format ?? "not reached"])
             }
+            for row in seen.caches {
+                let format: String = row.runs.map { "\($0)" } ?? "unknown"
+                table.add(
+                    ["\(row.name) (cache node)", format],
+                    piped: "\(row.name)\truns \(format)\tcache node"
+                )
+            }
             table.write()
-            // Scripts read every further line of standard output as a member.
+            // Scripts read every further line of standard output as a node.
             for title in seen.waiting { note("waits for `quell upgrade finalize`: \(title)") }
         }
     }
@@ -53,13 +60,16 @@ struct UpgradeVerb: ParsableCommand {
             abstract: "Switch to the new format; you cannot downgrade afterwards.",
             discussion: """
                 Every member must be reachable and run the new release. Otherwise the command \
-                names the members that block it.
+                names the members that block it. It also refuses while a shipped function of an \
+                earlier release is active, and prints the command that updates the function.
 
                 EXAMPLE
                   quell upgrade finalize
                 """
         )
         @OptionGroup var options: RegisterOptions
+        @Flag(name: .long, help: "Keep the shipped functions of earlier releases.")
+        var force: Bool = false
         @OptionGroup var confirmation: Confirmation
 
         func run() throws {
@@ -68,7 +78,7 @@ struct UpgradeVerb: ParsableCommand {
                 on: options.target
             )
             let done = try options.call { client throws(ClientError) in
-                try client.finalizeUpgrade()
+                try client.finalizeUpgrade(isForced: force)
             }
             options.say(
                 done,

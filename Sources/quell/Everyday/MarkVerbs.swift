@@ -27,7 +27,7 @@ struct Suppress: ParsableCommand {
         help: """
             One of unsubscribe, complaint, hard_bounce, soft_bounce, manual, import, legal, \
             erasure or pause. (default: unsubscribe; manual for a transactional stream, which an \
-            unsubscribe does not stop)
+            unsubscribe does not stop; an essential stream needs a reason)
             """
     )
     var reason: String?
@@ -76,6 +76,7 @@ struct Suppress: ParsableCommand {
         var refused: [String] = []
         var isOneStored = false
         var unsignedCount = 0
+        var needsReason: Failure?
         for address in all {
             let done: Suppressed
             if !address.isDomain, RowChoices.meansDomain(address.text, reason: reason) {
@@ -100,6 +101,12 @@ struct Suppress: ParsableCommand {
                     )
                 }
             } catch {
+                // The node has stored this opt-out, and must get the remaining ones too.
+                if error.errorCode == .essentialStream {
+                    needsReason = error
+                    isOneStored = true
+                    continue
+                }
                 // One line that is no address must not leave those behind it in the mail.
                 let named: Failure? = error.naming([address])
                 guard all.count > 1, error.code == .usage else { throw named ?? error }
@@ -120,7 +127,7 @@ struct Suppress: ParsableCommand {
                 continue
             }
             let mail: String = RecordWords.mail(
-                scope.stream,
+                done.stopsAllMarketing ? "*" : scope.stream,
                 scope.topic,
                 reason: reason ?? "unsubscribe"
             )
@@ -140,8 +147,9 @@ struct Suppress: ParsableCommand {
             }
             if let why = done.note, notes.insert(why).inserted { note(why) }
         }
+        for line in refused { note(line) }
+        if let needsReason { throw needsReason }
         guard refused.isEmpty else {
-            for line in refused { note(line) }
             throw Failure(
                 .rejectedRows,
                 "\(refused.count) of \(all.count) addresses \(refused.count == 1 ? "is" : "are") "
@@ -194,6 +202,9 @@ struct Show: ParsableCommand {
                 print("\(address.name):")
             }
             write(listing.rows)
+            if addresses.count == 1, let hash = listing.recipient {
+                note("recipient hash, for the decision log: \(hash)")
+            }
         }
     }
 

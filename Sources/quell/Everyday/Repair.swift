@@ -111,11 +111,22 @@ struct Repair: ParsableCommand {
             if outcome.peers.isEmpty {
                 print("this node has no peers; there is nothing to compare")
             }
+            if !outcome.peers.isEmpty { print(totals(outcome)) }
             print(verdict(outcome, of: node, joiners: joiners))
         }
         if outcome.peers.contains(where: { $0.failure != nil }) { finish(.unknown) }
         let isWell = outcome.damagedCount ?? 0 == 0 && outcome.isMemoryEqual ?? true
         if !outcome.isEqual || !isWell || outcome.isDamaged { finish(.no) }
+    }
+
+    private func totals(_ outcome: RepairOutcome) -> String {
+        let rows: [RepairRow] = outcome.peers.filter { $0.failure == nil }
+        func sum(_ count: (RepairRow) -> Int64) -> Int64 { rows.map(count).reduce(0, +) }
+        let now: String = Date().ISO8601Format()
+        return "compared with \(Terminal.count(rows.count, "peer")) at "
+            + "\(Terminal.words(Table.time(now), piped: now)): "
+            + "\(Terminal.count(sum(\.differences), "record")) differed, \(sum(\.pushed)) sent, "
+            + "\(sum(\.pulled)) received"
     }
 
     private func history(_ row: RepairRow) -> String {

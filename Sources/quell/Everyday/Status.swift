@@ -63,7 +63,7 @@ struct Status: ParsableCommand {
                 note("not queried, because no admin address was given: \(names)")
             }
         }
-        for row in seen.notes where row.cause == "grant_inactive" {
+        for row in seen.notes where ["grant_inactive", "damage_found"].contains(row.cause) {
             note("warning: " + Finding(row).text)
         }
         if !seen.isReached { finish(.unknown) }
@@ -81,6 +81,7 @@ struct Status: ParsableCommand {
                     + "\(debts(of: node))\tid \(node.nodeID)"
             )
             if let why = node.why { print("\t\(why)") }
+            if let text: String = node.lastComparisons { print("\t\(text)") }
             if let joining = node.joining {
                 print(
                     "\tjoining: \(joining.percent) % of \(joining.of) writes, "
@@ -140,6 +141,9 @@ struct Status: ParsableCommand {
         }
         Finding.show(findings)
         if let line: String = comparison(seen) { print("Suppression records: \(line).") }
+        for node in seen.nodes {
+            if let text: String = node.lastComparisons { print("\(node.name) \(text).") }
+        }
         if let text: String = seen.toleranceText { print(text) }
         if rows.contains(where: { NodeTexts.reportsNoMajority($0.problem) }) {
             print("Without a majority, checks soon return `unknown`, and senders must wait.")
@@ -169,6 +173,18 @@ struct Status: ParsableCommand {
 }
 
 extension NodeStatus {
+    /// When the node last compared equal with each peer; nil before the first such comparison.
+    var lastComparisons: String? {
+        let parts: [String] = (value["peers"]?.array ?? []).compactMap { (peer: JSONValue) in
+            guard let time: String = peer["last_equal"]?.string,
+                !["left", "evicted"].contains(peer["state"]?.string)
+            else { return nil }
+            let shown: String = Terminal.words(Table.time(time), piped: time)
+            return "\(peer["name"]?.string ?? "") at \(shown)"
+        }
+        return parts.isEmpty ? nil : "last compared equal with " + parts.joined(separator: ", ")
+    }
+
     /// The peers, without the former ID of a node that has started with an empty disk.
     var presentPeers: [PeerStatus] {
         let running: Set<String> = Set(peers.filter { $0.state == "alive" }.map(\.name) + [name])

@@ -118,6 +118,13 @@ struct ClusterKeyVerb: ParsableCommand {
             let names = done.lacking.joined(separator: ", ")
             let rest = names.isEmpty ? "" : "; not known to have the key in use: \(names)"
             options.say(done, "revoked the cluster key \(id)\(rest)")
+            guard leaked else { return }
+            note(
+                "next: replace the link secret, with which the attacker can still remove any "
+                    + "suppression. Run `quell link-secret add` and `quell backup --to DIR`, then "
+                    + "`quell link-secret rm ID` for each older secret in `quell link-secret "
+                    + "list`."
+            )
         }
     }
 }

@@ -120,9 +120,7 @@ enum Given {
     /// The text of a key that a variable holds or points to.
     static func key(_ value: String, in variable: String) throws(Failure) -> String {
         guard value == "-" || value.hasPrefix("@") else { return value }
-        let bytes = try keyFile(value, in: variable)
-        return String(decoding: bytes, as: UTF8.self)
-            .trimmingCharacters(in: .whitespacesAndNewlines)
+        return String(decoding: try keyFile(value, in: variable), as: UTF8.self)
     }
 
     /// Read once, because a command may look up its cluster several times.

@@ -6,7 +6,8 @@
 //         ►  the node of this machine (admin commands), QUELL_NODES + QUELL_KEY (the others)
 //
 // Without one of the two flags, a command that could have meant another cluster names the one it
-// uses on standard error.
+// uses on standard error. It refuses .quell/dev/cluster.json if the current context or QUELL_NODES
+// names another cluster.
 //
 // A variable holds the key, or says where it is: `@FILE`, `-` for standard input (Given.swift).
 // Of several nodes the first that is ready is asked, and the next one when it cannot be reached. So
@@ -48,6 +49,28 @@ struct Target: ParsableArguments {
         return try? ClusterFile.read(clusterPath)
     }
 
+    /// The tenant of the context that admin commands use.
+    var contextTenant: String? {
+        guard let file = try? ContextFile.read(), let name = context ?? file.current,
+            (try? selected(isAdmin: true))?.source == "the context \(name)"
+        else { return nil }
+        return file.contexts[name]?.tenant
+    }
+
+    /// Selects the cluster of `quell dev` unless a flag names one; returns whether it did.
+    mutating func selectLocalCluster() throws(Failure) -> Bool {
+        guard cluster == nil, context == nil else { return false }
+        guard FileManager.default.fileExists(atPath: Target.localPath) else {
+            throw Failure(
+                .configuration,
+                "this directory has no local cluster; start one with `quell dev --detach`, or "
+                    + "name a cluster with --cluster FILE or --context NAME"
+            )
+        }
+        cluster = Target.localPath
+        return true
+    }
+
     /// The public listeners.
     func publicDoors() throws(Failure) -> Endpoints {
         let nodes: Endpoints = try announced(isAdmin: false)
@@ -83,11 +106,10 @@ struct Target: ParsableArguments {
     static func noteOverride(of file: ContextFile) {
         guard let current = file.current else { return }
         let environment: [String: String] = ProcessInfo.processInfo.environment
-        var sources: [String] = ["QUELL_URL", "QUELL_ADMIN_URL"].filter { environment[$0] != nil }
-        if FileManager.default.fileExists(atPath: localPath) { sources.append(localPath) }
+        let sources: [String] = ["QUELL_URL", "QUELL_ADMIN_URL"].filter { environment[$0] != nil }
         guard !sources.isEmpty else { return }
         note(
-            "note: in this shell and directory, \(sources.joined(separator: " or ")) overrides the "
+            "note: in this shell, \(sources.joined(separator: " or ")) overrides the "
                 + "context \(current); pass --context \(current) to use the context"
         )
     }
@@ -113,9 +135,9 @@ struct Target: ParsableArguments {
         }
         if isAdmin, (try? InstalledNode.admin()) != nil { sources.append(Target.installed) }
         var ignored: [String] = file.current.map { ["the context \($0)"] } ?? []
+        if source == Target.localPath { ignored = [] }
         // QUELL_NODES lists public listeners, so an admin command compares its cluster's.
         var own: [String]? = isAdmin ? nil : nodes.addresses
-        if source == Target.localPath { own = (try? ClusterFile.read(source))?.urls { $0.http } }
         if ignored == [source] { own = file.current.flatMap { file.contexts[$0]?.nodes } }
         if let own, Target.librariesUseOtherNodes(than: own) {
             ignored.append(Target.libraryNodes)
@@ -127,12 +149,39 @@ struct Target: ParsableArguments {
         return nodes
     }
 
+    /// Throws if the folder's cluster would override the current context or `QUELL_NODES`.
+    private static func requireNoOtherCluster() throws(Failure) {
+        let local: ClusterFile = try ClusterFile.read(localPath)
+        let own: [String] = local.urls(\.http) + local.urls(\.admin)
+        let choice: String = "nothing was done; pass --cluster \(localPath) for the local cluster"
+        if let file = try? ContextFile.read(), let name = file.current,
+            let current = file.contexts[name], areOthers(current.nodes + current.adminNodes, own)
+        {
+            throw Failure(
+                .configuration,
+                "this directory has a local cluster, and the current context \(name) is another "
+                    + "cluster; \(choice), or --context \(name)"
+            )
+        }
+        guard librariesUseOtherNodes(than: own) else { return }
+        throw Failure(
+            .configuration,
+            "this directory has a local cluster, and \(libraryNodes) names another cluster; "
+                + "\(choice), or run the command in another directory"
+        )
+    }
+
     /// Whether `QUELL_NODES` is set, and lists none of these nodes.
     private static func librariesUseOtherNodes(than nodes: [String]) -> Bool {
+        areOthers(addresses(ProcessInfo.processInfo.environment[libraryNodes]), nodes)
+    }
+
+    /// Whether `listed` has addresses, and none of them is among `nodes`.
+    private static func areOthers(_ listed: [String], _ nodes: [String]) -> Bool {
         func hosts(_ urls: [String]) -> Set<Substring> {
-            Set(urls.compactMap { $0.split(separator: "/").first { !$0.hasSuffix(":") } })
+            let plain: [String] = urls.map { $0.replacing("localhost:", with: "127.0.0.1:") }
+            return Set(plain.compactMap { $0.split(separator: "/").first { !$0.hasSuffix(":") } })
         }
-        let listed: [String] = addresses(ProcessInfo.processInfo.environment[libraryNodes])
         return !listed.isEmpty && hosts(listed).isDisjoint(with: hosts(nodes))
     }
 
@@ -173,6 +222,7 @@ struct Target: ParsableArguments {
             return (try tls.apply(to: Endpoints(addresses: addresses, key: own, tenant: nil)), url)
         }
         if FileManager.default.fileExists(atPath: Target.localPath) {
+            try Target.requireNoOtherCluster()
             return try listed(in: Target.localPath)
         }
         let file = try ContextFile.read()

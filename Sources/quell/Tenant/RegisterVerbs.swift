@@ -285,7 +285,12 @@ struct StreamVerb: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
             abstract: "Add a stream, or restore a deleted one.",
-            discussion: "EXAMPLE\n  quell stream add account --class transactional --essential"
+            discussion: """
+                A new transactional stream needs --essential or --no-essential.
+
+                EXAMPLE
+                  quell stream add account --class transactional --essential
+                """
         )
         @Argument(help: "Name: 1 to 64 characters of a-z 0-9 . _ -")
         var name: String
@@ -297,12 +302,12 @@ struct StreamVerb: ParsableCommand {
             )
         )
         var givenClass: String?
-        @Flag(name: .long, help: SetStream.essentialHelp)
-        var essential: Bool = false
+        @Flag(inversion: .prefixedNo, help: SetStream.essentialHelp)
+        var essential: Bool?
         @OptionGroup var options: TenantOptions
 
         func validate() throws {
-            guard essential, givenClass != "transactional" else { return }
+            guard essential == true, givenClass != "transactional" else { return }
             throw ValidationError("--essential needs --class transactional.")
         }
 
@@ -310,17 +315,27 @@ struct StreamVerb: ParsableCommand {
             let tenant = try options.name()
             let streamClass: String = givenClass ?? "marketing"
             let done: Changed = try options.register.call { client throws(ClientError) in
-                if essential { return try client.addEssentialStream(tenant: tenant, name: name) }
-                return try client.addStream(tenant: tenant, name: name, streamClass: streamClass)
+                try client.addStream(
+                    tenant: tenant,
+                    name: name,
+                    streamClass: givenClass,
+                    isEssential: essential
+                )
             }
-            let kind: String = essential ? "\(streamClass), essential" : streamClass
+            guard done.warning == nil else {
+                throw Failure(
+                    .usage,
+                    "stream \(name) exists and is essential; `quell stream set` can change that"
+                )
+            }
+            let kind: String = essential == true ? "\(streamClass), essential" : streamClass
             let subject: String = "stream \(name) (\(kind)) of \(tenant)"
             options.register.say(done, "\(subject) is \(done.outcomeOfAdding)")
-            if essential { options.warnOfTopics(ifEssential: name, of: tenant) }
+            if essential == true { options.warnOfTopics(ifEssential: name, of: tenant) }
             guard givenClass == nil, !done.isRestored else { return }
             note(
                 "note: a stream's class cannot be changed; for mail such as password resets, add "
-                    + "a stream with --class transactional"
+                    + "a stream with --class transactional --essential"
             )
         }
     }

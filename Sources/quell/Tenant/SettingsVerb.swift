@@ -64,7 +64,7 @@ struct SettingsVerb: ParsableCommand {
             name: .long,
             help: """
                 Delete the tenants, streams and topics that the file omits, reset omitted \
-                settings, and allow shorter retention periods.
+                settings other than `essential`, and allow shorter retention periods.
                 """
         )
         var prune: Bool = false
@@ -105,12 +105,6 @@ struct SettingsVerb: ParsableCommand {
                 )
             }
             if !unrelated, let cause = plan.suspectedRename { try refuse(cause) }
-            for stream in plan.noLongerEssential {
-                note(
-                    "warning: the stream \(stream) will no longer be essential, so its unsubscribe "
-                        + "link will stop it; to prevent that, give it `essential: true`"
-                )
-            }
             if !dryRun {
                 try confirm(plan)
                 try plan.apply(to: client)

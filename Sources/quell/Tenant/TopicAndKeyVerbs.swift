@@ -30,7 +30,6 @@ struct TopicVerb: ParsableCommand {
                 try client.addTopic(tenant: tenant, stream: stream, name: name)
             }
             options.register.say(done, "topic \(name) of \(stream) is \(done.outcomeOfAdding)")
-            options.warnOfTopics(ifEssential: stream, of: tenant)
         }
     }
 
@@ -113,7 +112,7 @@ struct KeyVerb: ParsableCommand {
                   quell key add worker --scopes check,link
                   quell key add partner --scopes check --expires 90d --rate-limit 100/s
                   quell key add ci --scopes deploy --functions greet
-                  quell key add grace --scopes support --tenant-only
+                  quell key add grace --scopes support
                   quell key add onboarding --scopes signup
                 """
         )
@@ -148,9 +147,13 @@ struct KeyVerb: ParsableCommand {
         var replaces: String?
         @Flag(
             name: .long,
-            help: "With the scope view or support: hide the cluster's nodes, health and backups."
+            inversion: .prefixedNo,
+            help: """
+                With the scope view or support: hide the cluster's nodes, health and backups. \
+                (default: --tenant-only)
+                """
         )
-        var tenantOnly: Bool = false
+        var tenantOnly: Bool?
         @OptionGroup var limits: KeyLimitOptions
         @OptionGroup var options: TenantOptions
 

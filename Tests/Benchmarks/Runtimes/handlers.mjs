@@ -15,9 +15,13 @@ export async function hook(request) {
   return Response.json({ bounces });
 }
 
+/* global globalThis */
+// Node.js 20 has its own native method, and the previous release of Quell has none.
+const fromHex = Uint8Array.fromHex ?? ((digits) => globalThis.Buffer?.from(digits, "hex")
+  ?? Uint8Array.from(digits.match(/../g), (pair) => parseInt(pair, 16)));
+
 export async function sign(request) {
-  const signature = Uint8Array.from(
-    request.headers.get("x-signature").match(/../g), (pair) => parseInt(pair, 16));
+  const signature = fromHex(request.headers.get("x-signature"));
   const key = await crypto.subtle.importKey(
     "raw", new TextEncoder().encode("example-key"), { name: "HMAC", hash: "SHA-256" }, false,
     ["verify"]);

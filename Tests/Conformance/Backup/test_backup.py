@@ -100,6 +100,24 @@ def noted(node):
             return reading.get(b"last_note") is not None
 
 
+def test_a_single_voter_holds(fresh):
+    one = fresh()
+    node = one.node
+    eventually(lambda: noted(node), "a note", every=0.2)
+    node.kill()
+    off_for_an_hour(node)
+    node.run(env={"QUELL_MAX_OFFLINE_ACTION": "hold"}, wait=False)
+    eventually(lambda: "hold" in why_unready(node), "held")
+    assert decisions(node, [address()]) == {"unknown"}
+    assert one_click(node, Api(node).token(reader := address())).status == 200
+    for words in ("key", "add", "import", "--tenant", "demo", "--scopes", "import"), (
+            "recover", "accept"):
+        done = quell(*words, env=admin(node, one.admin_key))
+        assert done.returncode == 0, done
+    node.wait_ready()
+    assert decisions(node, [reader]) == {"deny"} and decisions(node, [address()]) == {"allow"}
+
+
 def test_snapshots_and_a_survivor(fresh, tmp_path):
     """Disks that were put back allow nobody where that is configured, or once they are held; and
     what only a surviving disk has is merged with a backup."""

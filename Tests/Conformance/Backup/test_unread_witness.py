@@ -17,7 +17,7 @@ class Site:
     def __init__(self, cluster: Cluster, folder: Path, *, required: bool) -> None:
         self.nodes: list[Node] = cluster.nodes
         self.disk, self.away = folder / "disk", folder / "unmounted"
-        self.env = {"QUELL_WITNESS_REQUIRED": "true"} if required else {}
+        self.env = {} if required else {"QUELL_WITNESS_REQUIRED": "false"}
         self.disk.mkdir()
         for node in self.nodes:
             (self.disk / node.name).touch()  # spares the wait for a missing file

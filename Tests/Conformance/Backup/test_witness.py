@@ -107,8 +107,6 @@ def test_a_start_asks_other_disks(fresh, tmp_path, witness):
     verb(node, "cluster-key", "use", verb(node, "cluster-key", "add", keys))
     verb(node, "cluster-key", "rm", old)
     node.stop()
-    if witness == "file":
-        file.unlink(missing_ok=True)  # so that the next one knows of the change
     node.run(env=env)
     before = witness == "file" and eventually(lambda: file.exists() and file.read_bytes(), "noted")
     Api(node).suppress(late := address())

@@ -225,4 +225,4 @@ def test_a_deployed_check_sees_scanned_recipients(pair, tmp_path):
         assert {one["decision"] for one in decided(cache, strangers(600))} == {"deny"}
         assert members(cache, strangers(20)) == [1] * 20
     finally:
-        run(full, "fn", "rollback", "check")
+        run(full, "fn", "rm", "check")

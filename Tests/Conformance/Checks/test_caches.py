@@ -304,7 +304,7 @@ def test_settings_and_functions_reach_it(three, tmp_path):
             eventually(lambda: Api(node).decision(address()) == "deny", "the check")
     finally:
         late.stop()
-        quell("fn", "rollback", "check", "--cluster", three.file)
+        quell("fn", "rm", "check", "--cluster", three.file)
     for node in three.caches:
         eventually(lambda: Api(node).decision(address()) == "allow", "no check")
 

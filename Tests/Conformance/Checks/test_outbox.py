@@ -10,7 +10,7 @@ import time
 import pytest
 
 from api import Api, Page, one_click, submit, visit
-from cluster import Cluster, address, call, eventually, outlast, quell
+from cluster import DEADLINE, Cluster, address, call, eventually, outlast, quell, replaced
 from joining import joiner
 from personal_data import history, report
 from relay import Wire
@@ -210,3 +210,36 @@ def test_memory_is_no_persistent_disk(home):
     done = quell("serve", "--storage-mode", "cache", "--join", home.node.entry["peer"],
                  "--data", "/dev/shm/quell-outbox-test", env=PERSISTENT)
     assert done.returncode == 78 and "is in memory" in done.stderr, done
+
+
+@pytest.mark.parametrize("remedy", ["run as a cache node", "move the file", "a new cache node"])
+def test_a_cache_node_becomes_a_replica_only_with_an_empty_outbox(fresh, remedy):
+    """Each remedy that the refusal names delivers the click."""
+    cluster = fresh(caches=2)
+    (former, other), reader = cluster.caches, address()
+    token, file = Api(cluster.node).token(reader), former.data / "outbox.mdb"
+    cluster.node.stop()
+    assert one_click(former, token).status == 503
+    former.stop()
+    cluster.node.run()
+    as_replica = replaced(former.command, "--storage-mode", "all")
+    if remedy == "a new cache node":  # for a directory that already has a replica's data
+        aside = file.rename(former.data.with_name("aside.mdb"))
+        former.run(command=as_replica)
+        former.stop()
+        aside.rename(file)
+    assert former.run(command=as_replica, wait=False).wait(timeout=DEADLINE) == 78
+    assert f"{file} has opt-outs" in former.log.read_text()
+    if remedy != "run as a cache node":
+        other.stop()
+        if remedy == "a new cache node":
+            shutil.rmtree(other.data)
+            other.data.mkdir()
+        shutil.move(file, other.data)
+        other.run()
+    else:
+        former.run()
+        eventually(lambda: not file.exists(), "an empty outbox")
+        former.stop()
+    former.run(command=as_replica)
+    eventually(lambda: Api(former).decision(reader) == "deny", "the opt-out")

@@ -610,11 +610,12 @@ def test_unclassified_mail_raises_and_resets_still_arrive(own, shop, quell):
     assert shop.run("""
         from django.contrib.auth.forms import PasswordResetForm
         settings.QUELL = quell
-        PasswordResetForm().send_mail("subject", "body", {}, None, gone)
+        for sender in (None, "news@example.com"):
+            PasswordResetForm().send_mail("subject", "body", {}, sender, gone)
         result = [mail.EmailMessage(to=[gone], headers={"X-Quell-Stream": one}).send()
                   for one in ("transactional", "marketing")]
         """, quell=quell, gone=gone) == [1, 0]
-    assert shop.sink.recipients == [gone] * 2
+    assert shop.sink.recipients == [gone] * 3
 
 
 @pytest.mark.parametrize("stream", [None, "refuse", "skip"])

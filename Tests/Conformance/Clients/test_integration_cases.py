@@ -28,6 +28,7 @@ from cluster import BINARY, DEADLINE, ROOT, Cluster, address, eventually
 from distant import NAMES as DISTANT_NAMES
 from distant import Distant
 from installing import environment, libraries, run
+from linkless import restart_without_public_url
 from mailers import FRAMEWORKS, RECEIPT, Application
 from milter import PLACEHOLDER, MailServer, parsed, port_of
 from node_package import Project, needs_node
@@ -42,6 +43,7 @@ pytestmark = pytest.mark.integration
 # The Ruby and PHP applications have the same rules as a callback.
 RULES = ["from orders@shop.example.com transactional", "header Subject=viele grüße transactional",
          "sender cron@example.com skip", "default marketing/news"]
+INTEGRATIONS = ["django", pytest.param("nodemailer", marks=needs_node), "milter", *FRAMEWORKS]
 CANNOT = f"cannot replace {PLACEHOLDER}"
 REF = {"X-Quell-Ref": "customer-7"}
 
@@ -121,7 +123,7 @@ def send(mail):
             mail["subject"], mail["text"], mail["from"], to=mail["to"], cc=mail["cc"],
             bcc=mail["bcc"], headers=mail["headers"], alternatives=[(mail["html"], "text/html")],
         ).send()
-    except ValueError as error:
+    except (ValueError, quell_client.QuellError) as error:
         return str(error)
 print(json.dumps([send(mail) for mail in mails]))
 """
@@ -188,8 +190,7 @@ def own(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield made
 
 
-@pytest.fixture(scope="module", params=[
-    "django", pytest.param("nodemailer", marks=needs_node), "milter", *FRAMEWORKS])
+@pytest.fixture(scope="module", params=INTEGRATIONS)
 def outcomes(request: pytest.FixtureRequest, own: Cluster,
              tmp_path_factory: pytest.TempPathFactory) -> Outcomes:
     """Sends all cases through one integration."""
@@ -231,6 +232,28 @@ def test_case(own: Cluster, outcomes: Outcomes, title: str) -> None:
         # The ID is part of the link, which is otherwise the same for one recipient and topic.
         expected, = Api(own.node).prepare([people[name]], refs=[ref])
         assert link_of(dict(copies)[people[name]]) == expected["url"]
+
+
+@pytest.fixture(scope="module")
+def linkless(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    with Cluster(tmp_path_factory.mktemp("linkless") / "dev", "--worker-threads", "1",
+                 "--milter-listen", "127.0.0.1", "--milter-rules", ",".join(RULES)) as made:
+        restart_without_public_url(made.node)
+        yield made
+
+
+@pytest.mark.parametrize("library", INTEGRATIONS)
+def test_a_node_without_a_public_url(linkless: Cluster, library: str, tmp_path: Path) -> None:
+    """A password reset leaves. Mail that needs a link stays, and the error names the key."""
+    mails = [{"from": author, "subject": "Hello", "text": text, "html": text, "headers": {},
+              "to": [address()], "cc": [], "bcc": []} for author, text in (
+                  ("orders@shop.example.com", "Hello"), ("orders@shop.example.com", PLACEHOLDER),
+                  ("news@example.com", "Hello"))]
+    errors, sent = by_milter(linkless, mails) if library == "milter" else by_library(
+        library, linkless, mails, tmp_path)
+    assert [who for who, _ in sent] == mails[0]["to"], errors
+    assert errors[0] is None and all("public_url" in str(one) for one in errors[1:]), errors
+    assert library != "milter" or all(str(one).startswith("4") for one in errors[1:]), errors
 
 
 class Failover(NamedTuple):

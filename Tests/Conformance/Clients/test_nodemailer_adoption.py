@@ -121,11 +121,12 @@ def test_observing_names_a_bounded_number_of_senders(send: Send) -> None:
 
 
 def test_observing_counts_by_rule(sink: Sink, tmp_path: Path) -> None:
-    """With the set-up of the manual."""
+    """With the set-up of the manual, details, and a stream for unclassified mail."""
     with sending_cluster(tmp_path / "dev") as own:
         api = Api(own.node)
         api.suppress("lea@example.org")
-        program = documented(1).replace("mode:", "failOpenAfterMs: 60_000, mode:") + """
+        options = 'failOpenAfterMs: 60_000, observeDetails: true, stream: "marketing", mode:'
+        program = documented(1).replace("mode:", options) + """
             const bcc = Array.from({ length: 501 }, (_, n) => `reader${n}@example.org`);
             await Promise.all([
               { bcc }, { from: "alerts@example.com" }, { from: "other@example.com", cc: "nobody" },

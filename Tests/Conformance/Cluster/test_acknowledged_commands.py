@@ -82,7 +82,8 @@ def test_commands_that_failed_on_a_lone_voter_overturn_nothing(three, tmp_path):
     runs(lone, "check", worse)
 
     def commands(kind, stores):
-        return [("streams", {"tenant": "demo", "name": "offers", "class": kind}),
+        return [("streams", {"tenant": "demo", "name": "offers", "class": kind,
+                             "essential": False}),
                 ("addresses", {"tenant": "demo", "store_addresses": stores}),
                 ("tenants", {"name": "shop", "starter": True})]
 

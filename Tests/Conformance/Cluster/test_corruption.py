@@ -138,8 +138,9 @@ def test_an_unverified_node_is_never_all_equal():
             "QUELL_ADMIN_URL": f"http://127.0.0.1:{server.server_port}", "QUELL_ADMIN_KEY": "qa_a"})
         server.shutdown()
     assert done.returncode == 2, done
-    assert done.stdout.splitlines()[-2:] == [
-        "site was not verified", "Not all nodes could be compared. Next: run `quell doctor`."], done
+    *_, unverified, totals, verdict = done.stdout.splitlines()
+    assert unverified == "site was not verified" and totals.startswith("compared with 0 peers")
+    assert verdict == "Not all nodes could be compared. Next: run `quell doctor`."
 
 
 def test_deep_verifies_every_node(fresh, tmp_path):

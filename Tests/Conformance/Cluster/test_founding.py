@@ -109,7 +109,7 @@ def test_a_second_init_does_not_permit_a_second_cluster(site: Site) -> None:
     site.lose_disk(1)
     config = site.home(1) / "quell.yaml"
     config.unlink()
-    done = quell("init", "--config", config)
+    done = quell("init", "--config", config, "--public-url", "https://u.example")
     assert done.returncode == 78 and "has belonged to a cluster" in done.stderr, done
     Path(done.stderr.split()[-1]).unlink()
     site.init(1)

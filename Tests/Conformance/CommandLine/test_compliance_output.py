@@ -13,9 +13,9 @@ def test_the_audit_log_has_a_sentence_for_each_change(fresh):
     piped, shown = commands(cluster)
     (cluster.dir / "secret").write_text("value")
     changes = {
-        "stream add alerts --class transactional": "added the stream alerts of demo",
+        "stream add alerts --class transactional --no-essential": "added the stream alerts of demo",
         "stream rm alerts": "deleted the stream alerts of demo",
-        "stream add alerts --class transactional ": "restored the stream alerts of demo",
+        "stream add alerts --class transactional": "restored the stream alerts of demo",
         "key add shop --scopes check": "added the API key shop of demo, with scopes check",
         "key set shop --rate-limit 5/s": "rate limit 5/s for the API key shop of demo",
         "key rm shop": "revoked the API key shop of demo",

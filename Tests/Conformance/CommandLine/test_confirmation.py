@@ -113,12 +113,11 @@ def test_the_cluster_is_named_when_there_is_a_choice(one, tmp_path):
     assert said(*check, cwd=beside_dev) == said(*check, **variables) == ""
     assert said("context", "add", "prod", "--url", one.node.http, "--key", "-") == ""
     assert said(*check) == said(*check, "--context", "prod", cwd=beside_dev) == ""
-    dev = "note: using .quell/dev/cluster.json, not the context prod\n"
+    dev = "note: using .quell/dev/cluster.json\n"
     assert said(*check, cwd=beside_dev) == said("stream", "list", cwd=beside_dev) == dev
     assert said(*check, **variables) == "note: using QUELL_URL, not the context prod\n"
     for words in (("use", "prod"), ("list",)):
-        assert ".quell/dev/cluster.json overrides the context prod" in said(
-            "context", *words, cwd=beside_dev)
+        assert "QUELL_URL overrides the context prod" in said("context", *words, **variables)
     said("context", "add", "staging", "--url", one.node.http, "--key", "-")
     assert said(*check) == "note: using the context staging\n"
     (tmp_path / ".config" / "quell" / "contexts.json").write_text(json.dumps([]))

@@ -85,7 +85,7 @@ def test_the_doctor_misses_a_backup(tmp_path, home):
 
 def test_the_doctor_finds_what_will_hurt(cluster, node, home):
     """A key that others can read, a single voter, a misspelled variable; each with its cure."""
-    assert home("init").returncode == 0
+    assert home("init", "--public-url", "http://127.0.0.1:8100").returncode == 0
     env = {"QUELL_ADMIN_URL": node.admin, "QUELL_ADMIN_KEY": cluster.admin_key}
     (home.folder / "quell-data").mkdir()
     (home.folder / "keys" / "cluster.key").chmod(0o644)

@@ -53,11 +53,11 @@ def test_a_configuration_file(tmp_path):
     wide = ("listen: 0.0.0.0", "advertise: 127.0.0.1", "insecure_listen: true")
     text = found(*wide, f"backup: {tmp_path}/not/yet/there")
     assert "quell.yaml: other machines can reach the admin port without TLS" in text, text
-    assert "quell.yaml: backups are on the data disk" in text and "is not https" in text, text
+    assert "quell.yaml: backups are on the data disk" in text and "is not set" in text, text
     text = found(f"backup: {tmp_path}/spool", "backup_upload_command: test -s %p")
-    assert "is not https" in text and "data disk" not in text, text
+    assert "is not set" in text and "data disk" not in text, text
     if os.stat("/dev/shm").st_dev == os.stat(tmp_path).st_dev:
         pytest.skip("the test's directory is in /dev/shm, so there is no second file system")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as other:
         text = found(*wide, "admin_listen: 127.0.0.1", f"backup: {other}")
-    assert "is not https" in text and "admin port" not in text and "data disk" not in text, text
+    assert "is not set" in text and "admin port" not in text and "data disk" not in text, text

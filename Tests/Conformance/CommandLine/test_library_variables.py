@@ -37,8 +37,6 @@ def test_the_pair_names_a_cluster(cluster: Cluster) -> None:
 def test_every_other_source_comes_first(cluster: Cluster, uncalled: str, tmp_path: Path) -> None:
     """Each source keeps its own nodes and its own key, and the command names its choice."""
     env: Dict[str, str] = {"QUELL_NODES": uncalled, "QUELL_KEY": WRONG_KEY}
-    (tmp_path / ".quell" / "dev").mkdir(parents=True)
-    shutil.copy(cluster.file, tmp_path / ".quell" / "dev")
     home: Dict[str, str] = {"HOME": str(tmp_path)}
     added = quell("context", "add", "prod", "--url", cluster.node.http, "--key", "-",
                   stdin=cluster.api_key, env=home)
@@ -48,13 +46,32 @@ def test_every_other_source_comes_first(cluster: Cluster, uncalled: str, tmp_pat
         (quell(*CHECK, "--cluster", cluster.file, env=env), None),
         (quell(*CHECK, env={**env, **pair}), "QUELL_URL"),
         (quell(*CHECK, env={**env, **pair, "QUELL_NODES": f"http://{cluster.node.http}/"}), None),
-        (quell(*CHECK, env=env, cwd=tmp_path), ".quell/dev/cluster.json"),
-        (quell("tenant", "list", env=env, cwd=tmp_path), ".quell/dev/cluster.json"),
         (quell(*CHECK, env={**env, **home}), "the context prod"),
     ):
         notes = [line.partition("note: ")[2] for line in done.stderr.splitlines()]
         assert notes == ([f"using {source}, not QUELL_NODES"] if source else []), done
         assert done.returncode == 0, done
+
+
+def test_a_local_cluster_overrides_no_other(
+    cluster: Cluster, uncalled: str, tmp_path: Path
+) -> None:
+    """Beside one, a command refuses if QUELL_NODES or the current context names another."""
+    (tmp_path / ".quell" / "dev").mkdir(parents=True)
+    shutil.copy(cluster.file, tmp_path / ".quell" / "dev")
+    home: Dict[str, str] = {"HOME": str(tmp_path)}
+    added = quell("context", "add", "prod", "--url", uncalled, "--key", "-", stdin=WRONG_KEY,
+                  env=home)
+    assert added.returncode == 0, added
+    suppress = ("suppress", *CHECK[1:], "--reason", "unsubscribe")
+    for env, other in ((home, "--context prod"), ({"QUELL_NODES": uncalled}, "QUELL_NODES")):
+        for words in (suppress, ("tenant", "list")):
+            done = quell(*words, env=env, cwd=tmp_path)
+            assert done.returncode == 78 and other in done.stderr, done
+        done = quell(*CHECK, "--cluster", ".quell/dev/cluster.json", env=env, cwd=tmp_path)
+        assert done.returncode == 0, done
+    same = f"http://localhost:{cluster.node.http.rpartition(':')[2]}"
+    assert quell(*CHECK, env={"QUELL_NODES": same}, cwd=tmp_path).returncode == 0
 
 
 @pytest.mark.parametrize(("nodes", "key", "message"), [

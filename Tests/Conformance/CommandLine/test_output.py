@@ -39,7 +39,7 @@ EVERYDAY = [
     ("tenant add acme", "ready to use"), ("tenant domains acme", "SETTING | VALUE"),
     ("stream list --tenant acme", "acme has no streams"),
     ("tenant rm acme", "deleted the tenant acme"), ("tenant list", "TENANT | ID | STATE"),
-    ("stream add alerts --class transactional", "ready to use"),
+    ("stream add alerts --class transactional --no-essential", "ready to use"),
     ("topic add outages --stream alerts", "ready to use"),
     ("topic rm outages --stream alerts", "deleted the topic"), ("topic list", " | deleted"),
     ("stream rm alerts", "deleted the stream"), ("stream list", "STREAM | CLASS | ID | STATE"),
@@ -54,7 +54,7 @@ EVERYDAY = [
     ("backup --to b.qbk", "b.qbk was written: full backup, "),
     ("backup --check b.qbk", "b.qbk is intact: full backup, "),
     ("recover", "needs no recovery"), ("pages --tenant demo", "uses the default unsubscribe pages"),
-    ("fn secret list", "demo has no secrets"), ("fn rollback check", "built-in"),
+    ("fn secret list", "demo has no secrets"), ("fn rm cap", "cap is deactivated"),
     (f"check --file list.csv {NEWS} --into out", "directory out: may-send.txt, must-not.txt"),
     ("suppress eve@example.com --stream * --reason hard_bounce", "for all mail"),
     (f"consent eve@example.com {NEWS} --method phone", "The address has other suppressions."),
@@ -285,12 +285,12 @@ def test_the_advice_to_make_a_backup_can_be_run(fresh, tmp_path):
 
 def test_fn_status_explains_a_superseded_version(fresh):
     cluster = ("--cluster", fresh().file)
-    for command in ("fn deploy --shipped cap", "fn rollback check"):
+    for command in ("fn deploy --shipped cap", "fn rm cap"):
         quell(*command.split(), *cluster).check_returncode()
-    _, shown = at_terminal("fn", "status", "check", *cluster)
+    _, shown = at_terminal("fn", "status", "cap", *cluster)
     assert "UTC, signed with the deployer key `first`" in shown
     assert re.search(r"n1 +not in use", shown)
-    piped = quell("fn", "status", "check", *cluster).stdout
+    piped = quell("fn", "status", "cap", *cluster).stdout
     assert " by first" in piped and "  n1\tready\n" in piped
 
 

@@ -91,7 +91,7 @@ def test_a_shorter_retention_is_a_deletion(one):
 def test_the_guides_file_founds_a_new_cluster(tmp_path):
     """A node without any tenant is not ready, and takes the file all the same."""
     base = free_block()
-    assert quell("init", cwd=tmp_path).returncode == 0
+    assert quell("init", "--public-url", "https://u.example", cwd=tmp_path).returncode == 0
     env = {"QUELL_ADMIN_URL": f"127.0.0.1:{base + 1}",
            "QUELL_ADMIN_KEY": f"@{tmp_path}/keys/admin.key"}
     command = [BINARY, "serve", "--config", "quell.yaml", "--base-port", str(base),
@@ -105,7 +105,8 @@ def test_the_guides_file_founds_a_new_cluster(tmp_path):
 
 def test_only_prune_removes_and_only_yes_deletes(one):
     """What a file omits stays, down to one translation; an empty text clears one setting."""
-    full = {"streams": {"a": {"topics": ["x", "y"]}, "b": {"class": "transactional"}},
+    full = {"streams": {"a": {"topics": ["x", "y"]},
+                        "b": {"class": "transactional", "essential": False}},
             "pages": {"name": "P", "contact": "p@example.com",
                       "words": {"de": {"Undo": "Nein"}, "fr": {"Undo": "Non"}}},
             "retention": {"import": "40d"}}

@@ -1,4 +1,4 @@
-"""The short set-up protects password resets, and the commands warn of steps that endanger them."""
+"""The short set-up protects password resets, and the commands refuse steps that endanger them."""
 
 import json
 import subprocess
@@ -10,6 +10,7 @@ import pytest
 
 from api import Api, one_click, problem
 from cluster import Answer, Cluster, address, eventually, quell
+from configured import Configured
 from fn import admin
 
 
@@ -42,6 +43,16 @@ def streams(cluster: Cluster, tenant: str) -> dict[str, str]:
     rows = json.loads(run(cluster, "stream", "list", "--tenant", tenant, "--json").stdout)
     return {row["name"]: "essential" if row.get("essential") else row["class"]
             for row in rows["streams"]}
+
+
+def apply(cluster: Cluster, tenant: str, listed: str, *flags: str,
+          code: int = 0) -> subprocess.CompletedProcess[str]:
+    """Applies a file with these streams, given in YAML."""
+    done: subprocess.CompletedProcess[str] = quell(
+        "settings", "apply", "-", "--tenant", tenant, *flags, "--cluster", cluster.file,
+        stdin=f"tenants: {{{tenant}: {{streams: {listed}}}}}")
+    assert done.returncode == code, done
+    return done
 
 
 def test_a_starter_tenant_keeps_its_password_resets(one: Cluster, tenant: str) -> None:
@@ -104,54 +115,104 @@ def test_a_flag_that_is_no_boolean_is_refused(one: Cluster, tenant: str) -> None
         made = post(one, "/v1/streams", **stream, essential=value)
         assert "`essential` must be true or false" in problem(made, 400)["detail"]
     assert streams(one, tenant) == {}
-    assert post(one, "/v1/streams", **stream, essential=None).json()["essential"] is False
 
 
-def test_a_topic_on_an_essential_stream(one: Cluster, tenant: str) -> None:
-    """`topic add`, `stream set` and `doctor` warn, and their exit codes stay."""
-    def warns(*words: str) -> bool:
-        return "has topics" in run(one, *words, "--tenant", tenant).stderr
+def test_a_new_transactional_stream_needs_a_choice(one: Cluster, tenant: str) -> None:
+    """By command, request and file. A stream that exists needs none."""
+    def add(*words: str, code: int = 0) -> str:
+        return run(one, "stream", "add", *words, "--tenant", tenant, code=code).stderr
 
-    def doctor() -> tuple[int, bool]:
-        done = quell("doctor", "--cluster", one.file)
-        return done.returncode, f"transactional of {tenant} is essential but" in done.stdout
+    run(one, "tenant", "add", tenant)
+    login = {"tenant": tenant, "name": "login", "class": "transactional"}
+    assert "--no-essential" in add("login", "--class", "transactional", code=64)
+    assert "--class" in add("transactional", code=64)
+    for body in (login, login | {"essential": None}, {"tenant": tenant, "name": "transactional"}):
+        problem(post(one, "/v1/streams", **body), 422)
+    for listed, missing in (("[first, transactional]", "`class`"),
+                            ("{first: {}, login: {class: transactional}}", "`essential`")):
+        assert missing in apply(one, tenant, listed, code=78).stderr
+    assert streams(one, tenant) == {}
+    add("login", "--class", "transactional", "--essential")
+    add("digest", "--class", "transactional", "--no-essential")
+    add("digest", "--class", "transactional")
+    add("login", "--class", "transactional", "--no-essential", code=64)
+    assert apply(one, tenant, "{digest: {class: transactional}}").stdout == "no changes\n"
+    assert streams(one, tenant) == {"login": "essential", "digest": "transactional"}
+    exported = json.loads(run(one, "settings", "export", "--tenant", tenant, "--json").stdout)
+    assert exported["tenants"][tenant]["streams"] == {
+        "login": {"class": "transactional", "essential": True},
+        "digest": {"class": "transactional", "essential": False}}
 
+
+def test_an_essential_stream_takes_no_new_topic(one: Cluster, tenant: str) -> None:
+    """By command, request or file; a refused file changes nothing."""
     run(one, "tenant", "add", tenant, "--starter")
-    assert not warns("topic", "add", "news", "--stream", "marketing")
-    assert not warns("stream", "set", "transactional", "--essential")
-    code, is_noted = doctor()
-    assert not is_noted
-    assert warns("topic", "add", "receipts", "--stream", "transactional")
-    assert doctor() == (code, True)
-    assert not warns("stream", "set", "transactional", "--no-essential")
-    assert warns("stream", "set", "transactional", "--essential")
-    run(one, "topic", "rm", "receipts", "--stream", "transactional", "--tenant", tenant, "--yes")
-    assert doctor() == (code, False)
+    before = run(one, "settings", "export", "--tenant", tenant).stdout
+    run(one, "topic", "add", "digest", "--stream", "transactional", "--tenant", tenant, code=64)
+    problem(post(one, "/v1/topics", tenant=tenant, stream="transactional", name="digest"), 409)
+    for stream in ("transactional: {topics: [digest]}",
+                   "login: {class: transactional, essential: true, topics: [digest]}"):
+        done = apply(one, tenant, f"{{first: {{}}, {stream}}}", code=78)
+        assert "takes no new topic" in done.stderr
+    assert run(one, "settings", "export", "--tenant", tenant).stdout == before
+    apply(one, tenant, "{transactional: {essential: false, topics: [digest]}}")
 
 
-def test_apply_warns_before_it_removes_essential(one: Cluster, tenant: str, tmp_path: Path) -> None:
-    """With an older file and --prune, and with `essential: false`; neither needs --yes."""
-    def warns(*flags: str) -> bool:
-        done = run(one, "settings", "apply", file, "--tenant", tenant, *flags)
-        return f"warning: the stream {tenant}/transactional will no longer" in done.stderr
+def test_a_stream_with_topics_becomes_essential(one: Cluster, tenant: str, tmp_path: Path) -> None:
+    """`stream set` and `doctor` warn. The topic stays, and the export founds a cluster."""
+    def is_noted() -> bool:
+        return f"of {tenant} is essential but" in quell("doctor", "--cluster", one.file).stdout
 
-    run(one, "tenant", "add", tenant, "--starter")
-    text = run(one, "settings", "export", "--tenant", tenant).stdout
+    apply(one, tenant, "{bills: {class: transactional, essential: false, topics: [due]}}")
+    assert not is_noted()
+    assert "has topics" in run(
+        one, "stream", "set", "bills", "--essential", "--tenant", tenant).stderr
+    assert is_noted()
+    run(one, "topic", "add", "due", "--stream", "bills", "--tenant", tenant)
     file = tmp_path / "settings.yaml"
-    file.write_text(text.replace("essential: true", ""))
-    assert not warns() and warns("--prune", "--dry-run") and warns("--prune")
-    assert streams(one, tenant)["transactional"] == "transactional"
+    text = run(one, "settings", "export", "--tenant", tenant).stdout
+    file.write_text(text.replace(tenant, f"{tenant}-2"))
+    run(one, "settings", "apply", file, code=78)
     file.write_text(text)
-    assert not warns("--prune")
-    file.write_text(text.replace("essential: true", "essential: false"))
-    assert warns()
+    assert run(one, "settings", "apply", file).stdout == "no changes\n"
+    with Configured(tmp_path) as empty:
+        empty.until(lambda: quell("settings", "export", env=empty.env).returncode == 0, "a lease")
+        assert quell("settings", "apply", file, env=empty.env).returncode == 0
+        assert quell("settings", "export", "--tenant", tenant, env=empty.env).stdout == text
+    run(one, "topic", "rm", "due", "--stream", "bills", "--tenant", tenant, "--yes")
+    run(one, "topic", "add", "due", "--stream", "bills", "--tenant", tenant, code=64)
+    run(one, "settings", "apply", file, code=78)
 
 
-@pytest.mark.parametrize("host, is_open", [("n1.example.com", True), ("127.0.0.11", False)])
-def test_init_warns_of_unencrypted_ports(tmp_path: Path, host: str, is_open: bool) -> None:
-    """Exactly when it writes `insecure_listen`."""
-    file = tmp_path / "quell.yaml"
-    done = quell("init", "--config", file, "--host", host, "--public-url", "https://u.example.com")
-    assert done.returncode == 0, done
-    assert ("insecure_listen" in file.read_text(), "insecure_listen" in done.stderr) == (
-        is_open, is_open)
+def test_only_false_removes_essential(one: Cluster, tenant: str) -> None:
+    """Neither --prune nor an empty text does."""
+    run(one, "tenant", "add", tenant, "--starter")
+    for flags in ((), ("--prune",)):
+        done = apply(one, tenant, "[marketing, transactional]", *flags)
+        assert (done.stdout, done.stderr) == ("no changes\n", "")
+    apply(one, tenant, '{transactional: {essential: ""}}', code=78)
+    assert streams(one, tenant)["transactional"] == "essential"
+    apply(one, tenant, "{transactional: {essential: false}}")
+    assert streams(one, tenant)["transactional"] == "transactional"
+
+
+@pytest.mark.parametrize("flag, value", [
+    ("--host", "n1.example.com"), ("--host", "192.0.2.1"),
+    ("--voters", "n1=192.0.2.1,n2=192.0.2.2,n3=192.0.2.3")])
+def test_init_opens_no_plain_port_unasked(tmp_path: Path, flag: str, value: str) -> None:
+    words = ("init", flag, value, "--public-url", "https://u.example.com")
+    done = quell(*words, cwd=tmp_path)
+    assert done.returncode == 64 and not list(tmp_path.iterdir()), done
+    assert all(word in done.stderr for word in (flag, "--tls-cert", "--insecure-listen")), done
+    assert quell(*words, "--insecure-listen", cwd=tmp_path).returncode == 0
+    lines = (tmp_path / "quell.yaml").read_text().splitlines()
+    assert {"insecure_listen: true", "admin_listen: 127.0.0.1"} <= set(lines)
+
+
+def test_init_needs_a_public_url(tmp_path: Path) -> None:
+    for flags in ((), ("--name", "c1", "--cache", "--join", "127.0.0.1")):
+        done = quell("init", *flags, cwd=tmp_path)
+        assert done.returncode == 64 and "--public-url" in done.stderr, done
+        assert not list(tmp_path.iterdir())
+    done = quell("init", "--host", "127.0.0.11", "--public-url", "https://u.example", cwd=tmp_path)
+    assert done.returncode == 0 and "insecure" not in (tmp_path / "quell.yaml").read_text()

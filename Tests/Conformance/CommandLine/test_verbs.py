@@ -238,7 +238,7 @@ def test_init_and_dev_write_the_new_names(fresh, tmp_path):
     assert {"--postfix-listen", "--storage-mode", "--write-policy"} <= flags
     assert not {"--mail-listen", "--holds", "--policy"} & flags
     done = quell("init", "--config", cluster.dir / "c9.yaml", "--name", "c9", "--cache",
-                 "--join", cluster.node.entry["peer"])
+                 "--join", cluster.node.entry["peer"], "--public-url", "https://u.example")
     assert done.returncode == 0, done
     assert "storage_mode: cache" in (cluster.dir / "c9.yaml").read_text().splitlines()
     done = quell("dev", "--dir", tmp_path / "old", "--loops", "1")

@@ -170,14 +170,15 @@ def test_a_rejection_is_retried_for_three_days(forward, api, tmp_path, monkeypat
         eventually((tmp_path / "place.dead").exists, "a dead letter after 73 hours")
 
 
-def test_another_stream_begins_anew(fresh, tmp_path):
+@pytest.mark.parametrize("start", [(), ("--from-now",)])
+def test_another_stream_begins_anew(fresh, tmp_path, start):
     """A place behind one stream says nothing of the others."""
     cluster, who = fresh(), address()
     Api(cluster.node).suppress(who)
     (tmp_path / "secret").write_text(SECRET)
     with Receiver() as receiver, contextlib.ExitStack() as stack:
         flags = ("--to", receiver.url + "/hook", "--secret", f"@{tmp_path}/secret",
-                 "--state", tmp_path / "place")
+                 "--state", tmp_path / "place", *start)
         first = program(cluster, stack, *flags, "--stream", "transactional")
         eventually((tmp_path / "place").exists, "its place")
         first.kill()

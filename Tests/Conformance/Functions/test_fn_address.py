@@ -22,6 +22,7 @@ VERDICTS = {
 @pytest.fixture(scope="module", name="rules")
 def _rules(tmp_path_factory):
     folder = manual_example("rules", tmp_path_factory.mktemp("rules"))
+    edit(folder, "function.yaml", "name: addresses", "name: check")
     edit(folder, "Sources/Entry.swift", "        return .allow\n", """\
         let seconds = 4_102_444_800 + UInt64(mailbox.count)  // from 2100-01-01 on
         return details.domain.equals("later.example") ? .notBefore(seconds * 1_000) : .allow
@@ -118,16 +119,16 @@ def test_only_an_admin_activates_the_first(fresh, rules, tmp_path):
     pipeline = {
         "QUELL_ADMIN_URL": one.node.admin, "QUELL_ADMIN_KEY": json.loads(made.stdout)["key"],
         "QUELL_DEPLOYER_KEY": str(one.dir / "keys" / "deployer.key")}
-    fn(one, "deploy", "--shipped", "cap")
+    fn(one, "deploy", "--shipped", "cap", "--name", "check")
     for flags in ((), ("--canary", "10"), ("--shadow", "10")):
-        done = quell("fn", "deploy", folder, *flags, env=pipeline)
+        done = quell("fn", "deploy", folder, *flags, "--no-compare", env=pipeline)
         assert done.returncode == 77 and "sees: [address]" in done.stderr, done
-    deploy(one, folder, "--canary", "50")
+    deploy(one, folder, "--canary", "50", "--no-compare")
     people = [f"{n}@blocked.example" for n in range(200)]
     eventually(lambda: set(decisions(one.node, people)) == {"allow", "deny"}, "both versions")
     assert not any(row.get("faults") for row in admin(one, one.node).json()["functions"])
     # The version that is the canary already: this once waited for 30 s, and failed.
-    digest = deploy(one, folder)["digest"]
+    digest = deploy(one, folder, "--no-compare")["digest"]
     assert set(decisions(one.node, people)) == {"deny"}
     edit(folder, "function.yaml", "1.0.0", "1.0.1")
     assert quell("fn", "deploy", folder, env=pipeline).returncode == 0

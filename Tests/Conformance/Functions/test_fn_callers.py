@@ -11,6 +11,8 @@ import urllib.parse
 from pathlib import Path
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from api import FORM, Api
 from cluster import ROOT, Cluster, address, call, eventually, quell
@@ -252,9 +254,9 @@ def test_only_an_admin_approves_it(two, tmp_path):
     keys = {tenant: command(two, "key", "add", "ci", "--tenant", tenant, "--scopes", "deploy",
                             "--functions", "approved")["key"] for tenant in ("acme", "demo")}
 
-    def attempt(key, manifest, word):
+    def attempt(key, manifest, word, *flags):
         folder = project(tmp_path, "approved", OPEN.replace("none", word), manifest)
-        done = quell("fn", "deploy", folder, env={
+        done = quell("fn", "deploy", folder, *flags, env={
             **CACHE, "QUELL_ADMIN_URL": two.node.admin, "QUELL_ADMIN_KEY": key,
             "QUELL_DEPLOYER_KEY": seed(two)})
         served = send(two.node, "GET", "/f/approved/").text == word
@@ -264,7 +266,7 @@ def test_only_an_admin_approves_it(two, tmp_path):
     assert "unknown tenant acne" in attempt(two.admin_key, verifies("acne"), "two")
     assert attempt(two.admin_key, verifies("acme"), "three") == "served"
     assert attempt(keys["acme"], verifies("acme"), "four") == "served"
-    assert "An admin has to" in attempt(keys["acme"], verifies("demo"), "five")
+    assert "An admin has to" in attempt(keys["acme"], verifies("demo"), "five", "--no-compare")
     for manifest in (verifies("acme"), ""):
         assert "another tenant" in attempt(keys["demo"], manifest, "six")
 
@@ -275,13 +277,13 @@ def test_a_version_that_trusts_the_node_gets_no_unverified_request(two, tmp_path
     deploy(two, project(tmp_path, "mixed", OPEN, trusting))
     source = OPEN.replace('=== "throw"', '!== "ok"')
     deploy(two, project(tmp_path, "mixed", source,
-                        verifies("demo") + "failure: {use_previous: true}"))
+                        verifies("demo") + "failure: {use_previous: true}"), "--no-compare")
     person = address()
     assert click(two.node, f"/f/mixed/{person}").status == 503
     assert Api(two.node).decision(person) == "allow"
     for manifest in (trusting, verifies("acme")):
         done = quell("fn", "deploy", project(tmp_path, "mixed", OPEN, manifest), "--canary", "50",
-                     "--cluster", two.file, env=CACHE)
+                     "--cluster", two.file, "--no-compare", env=CACHE)
         assert done.returncode != 0 and "need the same" in done.stderr, done
 
 
@@ -305,7 +307,7 @@ def test_a_fixture_that_suppresses_on_get_fails(tmp_path):
 
 
 def test_a_swift_function_verifies_a_link(two, tmp_path):
-    """The guide's example handler, with another path that returns digests."""
+    """The guide's example handler, with other paths for digests and public keys."""
     source = (ROOT / "Docs" / "functions" / "examples" / "OldLink.swift").read_text()
     folder = project(tmp_path, "native", "", verifies("demo") + "secrets: [OLD_LINK_KEY]")
     edit(folder, "function.yaml", "build: {entry: src/index.ts}\n", "")
@@ -317,6 +319,11 @@ def test_a_swift_function_verifies_a_link(two, tmp_path):
             Door.direct(kind, length) { request, context in
                 guard let bytes = [UInt8](base64: request.path), !bytes.isEmpty
                 else { return oldLink(request, &context) }
+                if bytes.count > 96 {
+                    let isGood = SignatureAlgorithm.ed25519.verify(
+                        Array(bytes[32..<96]), of: Array(bytes[96...]), key: Array(bytes[..<32]))
+                    return Response(status: isGood ? 200 : 401, contentType: "text/plain", body: [])
+                }
                 let body = [SecureHash.sha1, .sha256, .sha384, .sha512].flatMap {
                     $0.digest(of: bytes) + $0.hmac(of: bytes, key: [])
                 }
@@ -331,6 +338,10 @@ def test_a_swift_function_verifies_a_link(two, tmp_path):
     assert send(two.node, "GET", genuine).status == 200 and api.decision(reader) == "allow"
     assert (click(two.node, genuine).status, click(two.node, forged).status) == (200, 404)
     assert (api.decision(reader), api.decision(victim)) == ("deny", "allow")
+    key = Ed25519PrivateKey.generate()
+    signed = key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw) + key.sign(b"one")
+    assert [send(two.node, "GET", "/f/native/" + base64url(signed + message)).status
+            for message in (b"one", b"two")] == [200, 401]
     for data in (b"\xfb\xff", b"abc", b"\xff\xfe\xfd\xfc"):
         assert send(two.node, "GET", "/f/native/" + base64url(data)).body == b"".join(
             hashlib.new(name, data).digest() + hmac.digest(b"", data, name)

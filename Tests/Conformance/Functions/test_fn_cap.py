@@ -161,9 +161,9 @@ def test_what_cannot_be_counted_waits(fresh, tmp_path):
     edit(folder, "Sources/Cap.swift", "item.streamClass == .marketing", LATER)
     edit(folder, "function.yaml", "state:\n  lifetime: 24h ", "# ")
     drop_expected(folder, "marketing")
-    deploy(cluster, folder)
+    deploy(cluster, folder, "--no-compare")
     assert "not_before" in api.check(address())
-    assert "unless function.yaml has `state" in fn(cluster, "logs", "check")
+    assert "unless function.yaml has `state" in fn(cluster, "logs", "cap")
 
 
 def test_only_what_would_be_allowed_counts(three):
@@ -337,8 +337,8 @@ def test_nothing_is_there_while_nobody_counts(tmp_path):
         edit(folder, "Sources/Cap.swift", ".atMost(3)", ".deny")
         edit(folder, "function.yaml", "state:\n  lifetime: 24h ", "# ")
         drop_expected(folder, "marketing")
-        deploy(cluster, folder)
-        edit(folder, "function.yaml", "version: 1.0.0", "version: 1.0.1")
+        deploy(cluster, folder, "--no-compare")
+        edit(folder, "function.yaml", "version: 1.1.0", "version: 1.1.1")
         deploy(cluster, folder)
         eventually(lambda: are_there() == {(False, False)}, "neither")
         before = sent()

@@ -68,7 +68,7 @@ class Site:
 
     def activate(self, folder):
         """An admin deploys it without a comparison."""
-        done = deploy(self.cluster, folder)
+        done = deploy(self.cluster, folder, "--no-compare")
         eventually(lambda: self.row(done["name"])["lagging"] == []
                    and self.row(done["name"])["unreported"] == [], "the version on all nodes")
         return done["digest"]
@@ -138,7 +138,7 @@ def test_a_webhook_that_stores_nothing_loses_no_opt_out(site, tmp_path):
     assert job.returncode == 1 and job.result["outcome"] == "unhealthy", job.said
     assert "returned 200 with 1 suppression, and the new one returned 200 with 0" in job.said
     assert re.search(r"--accept loses_unsubscribe@[0-9a-f]{12}$", job.said), job.said
-    assert "a rollback would now remove" in job.said
+    assert site.command("fn", "rollback", "hook").returncode == 64
     assert not any(reader in job.said for reader in site.opted_out)
     assert site.row()["digest"] == good and "trial" not in site.row()
     assert site.has_every_opt_out()
@@ -235,7 +235,7 @@ def test_a_wrong_list_of_the_right_size(site, tmp_path):
         return folder
 
     def compare(*flags):
-        with site.comparing(download("other"), "--guard-tables", *flags) as job:
+        with site.comparing(download("other"), *flags) as job:
             batch = [f"reader{number}@example.net" for number in range(100)]
             eventually(lambda: Api(site.edge[1]).check_many(batch)
                        and site.row("block-list")["comparison"]["changed"], "a change", every=0.3)
@@ -247,7 +247,7 @@ def test_a_wrong_list_of_the_right_size(site, tmp_path):
     assert "the active version gave the reason `blocked_address`" in job.said
     assert "reader" not in job.said and "permitted" not in job.said
     assert compare("--accept", job.result["accept"]).returncode == 0
-    done = site.quietly(download("reader"), "--guard-tables")
+    done = site.quietly(download("reader"))
     assert done.returncode == 0 and "warning: no call was compared" in done.stderr, done
 
 
@@ -277,11 +277,9 @@ def test_a_grant_needs_an_admin_and_is_kept(site, tmp_path):
     assert granted.returncode == 0, granted
     new = version("if (e.email) ")
     before = admin(site.cluster, site.cluster.node).json()["versions"]
-    assert site.quietly(new).returncode == 64
-    assert site.quietly(new, "--keep-grant").returncode == 77
+    assert site.quietly(new).returncode == 77
     assert len(admin(site.cluster, site.cluster.node).json()["versions"]) == len(before)
-    with site.comparing(
-            new, "--keep-grant", env={"QUELL_ADMIN_KEY": site.cluster.admin_key}) as job:
+    with site.comparing(new, env={"QUELL_ADMIN_KEY": site.cluster.admin_key}) as job:
         site.send_events("stop", key=json.loads(made.stdout)["key"])
     assert job.returncode == 0 and site.row()["granted"] == job.result["digest"], job.said
     assert site.command("fn", "grant", "rm", "hook").returncode == 0

@@ -98,7 +98,8 @@ def test_an_endless_loop(site, tmp_path):
           while ({loop});
           return "allow";
         }} }};""", "sees: [address]")
-        edit(folder, "function.yaml", "kind: http", "kind: check")
+        edit(folder, "function.yaml", "kind: http",
+             "kind: check\nclasses: [marketing, transactional]")
         (folder / "fixtures" / "smoke.http").write_text(request % "a@b.de")
         return folder
     request, long = "GET /v1/check?stream=marketing&address=%s", "a@" + "long." * 6 + "example"
@@ -109,7 +110,7 @@ def test_an_endless_loop(site, tmp_path):
                     env={**CACHE, "PATH": os.environ["PATH"]}) as job:
         eventually(lambda: Api(site.node).check(long) and job.poll() is not None, "the refusal")
         said = job.stderr.read()
-    assert job.returncode == 1 and "count as skipped" in said and "quell fn test" in said, said
+    assert job.returncode == 1 and "difference: timeout" in said and "quell fn test" in said, said
     with developing(site, folder) as shows:
         Api(site.node).check(long)
         said = shows("timeout has no source line")
@@ -158,9 +159,9 @@ def test_a_dry_run_refuses_what_nodes_refuse(site, tmp_path):
     folder = script(tmp_path, "beta", TALKER % "hello")
     edit(folder, "function.yaml", "1.0.0", "1.0 beta")
     problem = "function.yaml:2: version: is `1.0 beta`; use up to 32"
-    for verb in ("build", "test"):
-        done = quell("fn", verb, folder, env=CACHE)
-        assert done.returncode == 0 and problem in done.stderr, done
+    for words, code in ((["build"], 0), (["test", "--no-strict"], 0), (["test"], 1)):
+        done = quell("fn", *words, folder, env=CACHE)
+        assert done.returncode == code and problem in done.stderr, done
     for flags in (["--dry-run"], []):
         assert problem in run("deploy", folder, *flags, "--cluster", site.file, code=64)
     built = folder / ".build" / "beta.qfn"

@@ -46,7 +46,7 @@ def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """A voter and a cache node, with the transactional stream `invoices`."""
     with Cluster(tmp_path_factory.mktemp("discarded") / "dev", "--worker-threads", "1",
                  caches=1) as cluster:
-        done = quell("stream", "add", "invoices", "--class", "transactional",
+        done = quell("stream", "add", "invoices", "--class", "transactional", "--no-essential",
                      "--cluster", cluster.file)
         assert done.returncode == 0, done
         yield cluster
@@ -81,7 +81,7 @@ def test_the_status_decides(two: Cluster, tmp_path: Path) -> None:
 
 
 def test_warnings_and_strict(tmp_path: Path) -> None:
-    """Without `--strict`, the fixtures still pass."""
+    """With `--no-strict`, the fixtures still pass."""
     folder = project(tmp_path, "old", SCRIPT, STAGES)
     cases = {"clean": (303, {"tag": "spring"}, ""),
              "error": (400, {}, "(unsubscribe) because the status is 400"),
@@ -96,14 +96,33 @@ def test_warnings_and_strict(tmp_path: Path) -> None:
     (folder / "src" / "index.test.ts").write_text(UNIT_TEST)
     expected = {f"fixtures/{name}.http": text for name, (_, _, text) in cases.items() if text}
     expected["src/index.test.ts: misspelled"] = "ignores `steam`"
-    lenient = quell("fn", "test", folder, env=CACHE)
-    strict = quell("fn", "test", folder, "--strict", "--json", env=CACHE)
+    lenient = quell("fn", "test", folder, "--no-strict", env=CACHE)
+    strict = quell("fn", "test", folder, "--json", env=CACHE)
     assert (lenient.returncode, strict.returncode) == (0, 1), (lenient, strict)
     problems = {row["fixture"]: row["problem"] for row in json.loads(strict.stdout)["fixtures"]
                 if not row["passed"]}
     assert set(problems) == set(expected)
     for name, text in expected.items():
-        assert text in problems[name] and f"{name}: {problems[name]}" in lenient.stderr
+        warning = problems[name].removesuffix(" (--no-strict permits this)")
+        assert text in warning and f"{name}: {warning}" in lenient.stderr
+
+
+@pytest.mark.parametrize("status, reason, problem", [
+    (303, "manual", "discarded a suppression"), (299, "unsubscribe", "refuse the status 299")])
+def test_a_deploy_is_strict(
+        two: Cluster, tmp_path: Path, status: int, reason: str, problem: str) -> None:
+    """Also with a file that was built before."""
+    name = f"status-{status}"
+    folder = project(tmp_path, name, SCRIPT, STAGES)
+    effects = [{"address": "ada@example.com", "reason": reason}]
+    (folder / "fixtures" / "smoke.http").write_text(
+        "POST ok\n\n" + json.dumps({"status": status, "effects": effects}))
+    assert problem in run("test", folder, code=1)
+    run("build", folder)
+    for source in (folder, folder / ".build" / f"{name}.qfn"):
+        assert problem in run("deploy", source, "--cluster", two.file, code=78)
+    assert name not in run("versions", "--json", "--cluster", two.file)
+    deploy(two, folder, "--no-strict")
 
 
 def test_a_swift_handler(two: Cluster, tmp_path: Path) -> None:
@@ -116,9 +135,10 @@ def test_a_swift_handler(two: Cluster, tmp_path: Path) -> None:
         path.unlink()
     (folder / "fixtures" / "hello.http").write_text("POST /f/greet/ada@example.com\n")
     (folder / "Sources" / "Greet.swift").write_text(SWIFT)
-    output = fn(None, "test", folder, "--strict", code=1)
+    output = fn(None, "test", folder, code=1)
     assert "`keepsStaged`" in output and "`topic` without its `stream`" in output
-    fn(two, "deploy", folder)
+    assert "--no-strict" in fn(two, "deploy", folder, code=78)
+    fn(two, "deploy", folder, "--no-strict")
     api, who = Api(two.node), address()
     assert api.send("POST", f"/f/greet/{who}", {}).status == 303
     assert [api.decision(who), api.decision(who, "invoices", "*")] == ["deny", "allow"]

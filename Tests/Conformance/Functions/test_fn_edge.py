@@ -55,11 +55,11 @@ def test_an_overdue_rule_postpones_its_classes_and_is_reported(edge, tmp_path):
     """The cache node cannot store the new version."""
     cluster, cache = edge
     api, reader = Api(cache), address()
-    deploy(cluster, rule(tmp_path, BLOCK % "first.example"))
+    deploy(cluster, rule(tmp_path, BLOCK % "first.example"), "--no-compare")
     eventually(lambda: api.decision("ada@first.example") == "deny"
                and api.decision(reader) == "allow", "the first version")
     resource.prlimit(cache.pid, resource.RLIMIT_FSIZE, (100, resource.RLIM_INFINITY))
-    deploy(cluster, rule(tmp_path, BLOCK % "second.example"))
+    deploy(cluster, rule(tmp_path, BLOCK % "second.example"), "--no-compare")
     eventually(lambda: "not_before" in api.check(reader), "marketing mail is postponed")
     eventually(lambda: api.decision(reader, "transactional", "receipts") == "allow", "other mail")
     eventually(lambda: call(cache.http, "GET", "/readyz").status == 503, "not ready")

@@ -45,7 +45,8 @@ def test_on_every_node(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     deploy(site, project(tmp_path, "hook", HOOK))
     callers = f"{STAGES}callers: [{{proof: function, tenant: {gone}}}]"
     digests["hook"] = deploy(
-        site, project(tmp_path, "hook", HOOK + "// private note", callers))["digest"]
+        site, project(tmp_path, "hook", HOOK + "// private note", callers),
+        "--no-compare")["digest"]
     for one in nodes:
         for name, digest in digests.items():
             runs(one, name, digest)

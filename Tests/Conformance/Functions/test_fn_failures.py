@@ -86,6 +86,8 @@ def faulty(tmp_path_factory: pytest.TempPathFactory) -> Faulty:
     """Makes a new version of the faulty function. Its Swift module is compiled once."""
     swift = project(tmp_path_factory.mktemp("swift"), "shop", "", WEBHOOK)
     edit(swift, "function.yaml", "entry: src/index.ts", "sources: Sources")
+    # A rule has one page by default, and the module must be able to exhaust its memory.
+    edit(swift, "function.yaml", "staged_effects: 1", "staged_effects: 1, memory_pages: 1")
     (swift / "Sources").mkdir()
     (swift / "Sources" / "Entry.swift").write_text(SWIFT)
     fn(None, "build", str(swift))
@@ -141,8 +143,9 @@ def is_rolled_back(cluster: Cluster, name: str, digest: str) -> None:
 def test_an_acknowledged_opt_out_is_stored(
         four: Cluster, faulty: Faulty, tmp_path: Path, language: str, flags: tuple) -> None:
     """The previous version, which ignores the event, never answers in place of the new one."""
-    deploy(four, project(tmp_path, "shop", IGNORES, WEBHOOK))
-    done = deploy(four, faulty(language, "shop", WEBHOOK + "failure: {policy: last-good}"), *flags)
+    deploy(four, project(tmp_path, "shop", IGNORES, WEBHOOK), "--no-compare")
+    done = deploy(four, faulty(language, "shop", WEBHOOK + "failure: {policy: last-good}"), *flags,
+                  "--no-compare")
     digest = done.get("canary", done["digest"])
     for node, fault in zip(four.nodes, FAULTS, strict=True):
         recipients = [address(fault)] + [address() for _ in range(20)]
@@ -160,8 +163,10 @@ def test_an_acknowledged_opt_out_is_stored(
 def test_use_previous_permits_fallback_and_rollback(
         four: Cluster, faulty: Faulty, tmp_path: Path) -> None:
     """The author declares that the previous version handles the same events."""
-    deploy(four, project(tmp_path, "shop", SCRIPT.replace("fail(address);", ""), WEBHOOK))
-    done = deploy(four, faulty("js", "shop", WEBHOOK + "failure: {use_previous: true}"))
+    deploy(four, project(tmp_path, "shop", SCRIPT.replace("fail(address);", ""), WEBHOOK),
+           "--no-compare")
+    done = deploy(four, faulty("js", "shop", WEBHOOK + "failure: {use_previous: true}"),
+                  "--no-compare")
     for node in four.nodes:
         recipients = [address(fault) for fault in FAULTS]
         assert [report(node, one) for one in recipients] == [200] * 3
@@ -173,8 +178,8 @@ def test_use_previous_permits_fallback_and_rollback(
 def test_a_failure_postpones_only_its_message(
         four: Cluster, faulty: Faulty, tmp_path: Path, language: str) -> None:
     """An active rule fails on 1% of an audience, then on the retries, and stays active."""
-    deploy(four, project(tmp_path, "check", IGNORES))
-    done = deploy(four, faulty(language, "check", "sees: [address]"))
+    deploy(four, project(tmp_path, "check", IGNORES), "--no-compare")
+    done = deploy(four, faulty(language, "check", "sees: [address]"), "--no-compare")
     cache = four.caches[0]
     eventually(lambda: done["digest"] in [
         one["digest"] for one in admin(four, cache).json()["functions"]]
@@ -202,9 +207,10 @@ def test_a_failure_postpones_only_its_message(
 def test_a_failing_canary_or_shadow_of_a_rule_ends(
         four: Cluster, faulty: Faulty, tmp_path: Path, language: str, trial: str) -> None:
     """Until then the active rule decides."""
-    deploy(four, project(tmp_path, "check", SCRIPT.replace("fail(local);", ""), "sees: [address]"))
+    deploy(four, project(tmp_path, "check", SCRIPT.replace("fail(local);", ""), "sees: [address]"),
+           "--no-compare")
     folder = faulty(language, "check", "sees: [address]\nclasses: [marketing]")
-    done = deploy(four, folder, f"--{trial}", "100")
+    done = deploy(four, folder, f"--{trial}", "100", "--no-compare")
 
     def has_ended() -> bool:
         for node in four.nodes:
@@ -218,7 +224,7 @@ def test_a_failing_canary_or_shadow_of_a_rule_ends(
 
 def test_a_breaker_spares_other_callers_and_classes(four: Cluster, faulty: Faulty) -> None:
     """Batches on which the rule only loops open the breaker of that key's marketing mail."""
-    deploy(four, faulty("js", "check", "sees: [address]"))
+    deploy(four, faulty("js", "check", "sees: [address]"), "--no-compare")
     api = Api(four.node, four.add_key("check"))
 
     def is_open() -> bool:
@@ -233,7 +239,7 @@ def test_a_breaker_spares_other_callers_and_classes(four: Cluster, faulty: Fault
 @languages
 def test_a_rule_governs_only_its_classes(four: Cluster, faulty: Faulty, language: str) -> None:
     """Also when one RESP command mixes the classes, with and without a failure."""
-    deploy(four, faulty(language, "check", "sees: [address]\nclasses: [marketing]"))
+    deploy(four, faulty(language, "check", "sees: [address]\nclasses: [marketing]"), "--no-compare")
     recipients = [address(word) for word in ("reader", "blocked", *FAULTS)]
     assert outcomes(Api(four.node), recipients, "transactional") == ["allow"] * 5
     keys = [f"allow:{scope}:{one}" for one in recipients
@@ -246,7 +252,7 @@ def test_a_rule_governs_only_its_classes(four: Cluster, faulty: Faulty, language
 
 def test_a_shadow_with_fewer_classes_loosens(four: Cluster, faulty: Faulty) -> None:
     """It would allow mail that the active rule denies, so it cannot be promoted."""
-    deploy(four, faulty("js", "check", "sees: [address]"))
+    deploy(four, faulty("js", "check", "sees: [address]"), "--no-compare")
     deploy(four, faulty("js", "check", "sees: [address]\nclasses: [marketing]"), "--shadow", "100")
 
     def has_loosened() -> bool:
@@ -276,7 +282,7 @@ def test_the_tools_run_a_full_batch(
         export default {{ check() {{ calls++; {statement} return "allow"; }} }};""")
     run("build", folder)
     target = ("--cluster", four.file)
-    for words in (("test", folder), ("deploy", folder, *target),
+    for words in (("test", folder), ("deploy", folder, "--no-compare", *target),
                   ("deploy", folder / ".build" / "check.qfn", *target)):
         done = quell("fn", *words, "--json", env=CACHE)
         assert done.returncode == 0 and json.loads(done.stdout)["name"] == "check", done
@@ -286,6 +292,7 @@ def test_the_tools_run_a_full_batch(
 
 @pytest.mark.parametrize("name, manifest, message", [
     ("check", "classes: []", "classes: is empty"),
+    ("check", "# classes:", "`classes: [marketing]`, or `classes: [marketing, transactional]`"),
     ("check", "classes: [news]", "choose among marketing, transactional"),
     ("shop", "classes: [marketing]", "only kind check"),
     ("check", "failure: {use_previous: true}", "only an http function that can suppress"),

@@ -44,7 +44,7 @@ def test_a_check_is_asked_at_every_listener(three, tmp_path):
         said.append(batch)
     assert said[0] == said[1] == said[2]
     assert 8 < said[0].count("deny") < 56
-    back = json.loads(fn(three, "rollback", "check", "--json"))
+    back = json.loads(fn(three, "rm", "check", "--json"))
     assert back["digest"] is None
     for node in three.nodes:
         assert {one["decision"] for one in Api(node).check_many(readers)} == {"allow"}
@@ -155,7 +155,8 @@ def test_a_failing_unsubscribe_ends_in_the_built_in(three, tmp_path):
 
 def test_a_late_joiner_withholds_until_it_has_the_check(three, tmp_path):
     """Late joiners fetch active artifacts from any peer."""
-    done = deploy(three, check_function(tmp_path, "        _ = item\n        return .deny"))
+    done = deploy(three, check_function(tmp_path, "        _ = item\n        return .deny"),
+                  "--no-compare")
     node = three.nodes[2]
     try:
         node.stop()

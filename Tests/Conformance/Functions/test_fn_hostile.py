@@ -122,7 +122,7 @@ def test_a_file_of_another_artifact_is_no_artifact(three, tmp_path):
         eventually(lambda: greets(node, "Newer, Ada!\n"), "the artifact again")
         assert function(node, "greet")["digest"] == newer
         assert (files / f"{newer}.qfn").read_bytes() == whole
-    fn(three, "rollback", "greet")
+    fn(three, "rollback", "greet", "--to", older)
 
 
 def test_a_node_that_cannot_load_it_keeps_what_served(three, tmp_path):
@@ -154,7 +154,7 @@ def test_a_node_that_cannot_load_it_keeps_what_served(three, tmp_path):
         aside.rename(files)
     eventually(lambda: function(node, "greet")["digest"] == newer, "n3 follows")
     assert greets(node, "Newer, Ada!\n")
-    fn(three, "rollback", "greet")
+    fn(three, "rollback", "greet", "--to", older)
 
 
 def test_effects_on_get_are_a_bad_response(three, tmp_path):

@@ -88,6 +88,7 @@ def test_verdict_zero_and_unlisted_fixtures(one, tmp_path):
             "zero.c": ZERO, "fixtures/a.http": "GET /v1/check?stream=marketing\n",
             "fixtures/a.txt": "deny\n",
             "function.yaml": "name: check\nversion: 1.0.0\nkind: check\nbuild: {wasm: zero.wasm}\n"
+                             "classes: [marketing, transactional]\n"
                              "smoke: [{request: fixtures/a.http, expect: fixtures/a.txt}]\n",
     }.items():
         (tmp_path / name).write_text(text)

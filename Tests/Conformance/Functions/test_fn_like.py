@@ -16,6 +16,7 @@ def test_what_quell_comes_with(tmp_path, model):
     made = quell("fn", "new", "ours", "--like", model, cwd=str(tmp_path))
     assert made.returncode == 0, made
     told = fn(None, "test", str(tmp_path / "ours"))
+    assert f"\n{'ours' if model in ('cap', 'webhook') else model}: " in told, told
     assert "passed" in told and "FAILED" not in told, told
 
 

@@ -63,7 +63,8 @@ def test_a_script_serves_128_kib(one, tmp_path):
     project(tmp_path, "unsubscribe", source, "limits: {response_bytes: 133121}")
     assert "133120 at most" in run("test", folder, code=78)
     deploy(one, project(
-        tmp_path, "unsubscribe", source, "limits: {response_bytes: 133120, deadline_ms: 50}"))
+        tmp_path, "unsubscribe", source, "limits: {response_bytes: 133120, deadline_ms: 50}"),
+        "--no-compare")
     shows_the_image(one)
 
 
@@ -91,7 +92,7 @@ def test_swift_serves_128_kib(one, tmp_path):
         "limits": {"response_bytes": 133120, "memory_pages": 16, "artifact_bytes": 262144,
                    "deadline_ms": 50},
         "smoke": [{"request": "page.http"}]}))
-    fn(one, "deploy", str(tmp_path))
+    fn(one, "deploy", str(tmp_path), "--no-compare")
     token = Api(one.node).token(address())
     eventually(lambda: "Swift" in visit(one.node, "GET", token).text, "the Swift page")
     shows_the_image(one)

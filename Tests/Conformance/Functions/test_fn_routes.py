@@ -85,7 +85,7 @@ def test_a_function_has_its_own_paths(three, tmp_path):
     everywhere(three, "/pages/late", "shop|/pages/|late||GET")
     everywhere(three, "/pages/offer", "shop|/pages/offer|||GET")
 
-    fn(three, "prefix", "rm", "/pages")
+    fn(three, "prefix", "rm", "/pages", "--force")
     everywhere(three, "/pages/offer", 404)
     assert say(three.node, "/f/shop/x") == "shop|/f/shop/|x||GET"
 
@@ -116,7 +116,7 @@ def test_a_link_has_the_senders_own_path(three, tmp_path):
     click("/choices/shop", other)
     fn(three, "rollback", "preferences")
     assert "<h1>Unsubscribe</h1>" in get(three.node, f"/choices/{token}").text
-    fn(three, "prefix", "rm", "/choices")
+    fn(three, "prefix", "rm", "/choices", "--force")
     eventually(lambda: get(three.node, "/choices/shop/x").status == 404, "the end of the prefix")
     click("/choices", address())
     assert get(three.node, "/choices/" + 88 * "x").status == 404

@@ -78,7 +78,8 @@ def rule(parent: Path, name: str, source: str, manifest: str = "", query: str = 
     """The folder of a rule in JavaScript."""
     folder = project(parent / f"v{len(list(parent.iterdir()))}", name, source, manifest)
     if name != "check":
-        edit(folder, "function.yaml", "kind: http", "kind: check")
+        edit(folder, "function.yaml", "kind: http",
+             "kind: check\nclasses: [marketing, transactional]")
     (folder / "fixtures" / "smoke.http").write_text(FIXTURES["check"].strip() + query + "\n")
     return folder
 
@@ -202,14 +203,14 @@ def test_a_deploy_key_stays_in_its_tenant(four: Cluster, tmp_path: Path) -> None
         assert f"belongs to the tenant {acme}" in run(*words, env=env, code=77)
     run("deploy", denies, "--tenant", acme, env=env)
     assert ask(four.node, acme_key, [address()]) == [("deny", f"{acme}/check", None)]
-    run("deploy", allows, "--tenant", acme, env=env)
+    run("deploy", allows, "--tenant", acme, "--no-compare", env=env)
     for node in four.nodes:
         eventually(lambda node=node: ask(node, acme_key, [address()]) == [ALLOW], "the new rule")
         assert ask(node, shop_key, [address()]) == [("deny", f"{shop}/check", None)]
     listing = run("list", "--json", env=env)
     assert f"{acme}/check" in listing and shop not in listing
-    viewer = quell("key", "add", "viewer", "--tenant", acme, "--scopes", "view", "--cluster",
-                   four.file).stdout.split()[0]
+    viewer = quell("key", "add", "viewer", "--tenant", acme, "--scopes", "view",
+                   "--no-tenant-only", "--cluster", four.file).stdout.split()[0]
     status = call(four.node.admin, "GET", "/v1/status", None, {"Authorization": f"Bearer {viewer}"})
     assert f"{acme}/check" in status.text and shop not in status.text
     refused = quell("key", "add", "other", "--tenant", acme, "--scopes", "deploy", "--functions",
@@ -235,8 +236,8 @@ def test_a_deploy_key_cannot_reach_other_tenants_over_http(
     for folder in (plain, reaching):
         (folder / "fixtures" / "smoke.http").write_text("POST ok\n\n{}")
     run("deploy", plain, env=env)
-    run("deploy", reaching, env=env, code=77)
-    deploy_folder(four, reaching)
+    run("deploy", reaching, "--no-compare", env=env, code=77)
+    deploy_folder(four, reaching, "--no-compare")
     assert Api(four.node).send("POST", f"/f/{name}/", {}).status == 200
     for words in (("deploy", plain), ("rollback", name), ("logs", name)):
         run(*words, env=env, code=77)
@@ -253,7 +254,7 @@ def test_pages_and_forwarders_belong_to_a_tenant(four: Cluster, tmp_path: Path) 
     (acme, acme_key), (_, shop_key) = new_tenant(four), new_tenant(four)
     for name in ("unsubscribe", "preferences"):
         source = f'export default {{ fetch: () => new Response("own {name}") }};'
-        deploy(four, project(tmp_path, name, source, f"tenant: {acme}"))
+        deploy(four, project(tmp_path, name, source, f"tenant: {acme}"), "--no-compare")
     run("new", "crm", "--like", "crm", cwd=tmp_path)
     deploy(four, tmp_path / "crm", "--tenant", acme)
     for node, key in itertools.product([four.node, *four.caches], (acme_key, shop_key)):
@@ -395,7 +396,8 @@ def test_a_deploy_says_what_it_does_to_rules(four: Cluster, tmp_path: Path) -> N
     first = said(four, "deploy", folder, *own, "--message", "Law\x1b[2J")
     assert "replaces" not in first and "requires country, which RESP and Postfix" in first
     for flags in ((), ("--dry-run",), ("--canary", "10")):
-        refusal = said(four, "deploy", "--shipped", "cap", *own, *flags, code=64)
+        refusal = said(four, "deploy", "--shipped", "cap", *own, "--name", "check", *flags,
+                       code=64)
         assert f"of {own[1]}/check (1.0.0, Law\\u001b[2J); pass --name" in refusal
     for node in four.nodes:
         env = {"QUELL_ADMIN_URL": node.admin, "QUELL_ADMIN_KEY": four.admin_key,
@@ -410,7 +412,8 @@ def test_a_deploy_says_what_it_does_to_rules(four: Cluster, tmp_path: Path) -> N
     assert [(one["kind"], one["cause"]) for one in unmet if own[1] in one["problem"]] == [
         ("note", "cap_on_cache_nodes"), ("note", "attribute_not_passed")]
     assert ("note", "cap_on_cache_nodes") in findings(four, "frequency cap")
-    assert "replaces" in said(four, "deploy", "--shipped", "cap", *own, "--force")
+    assert "replaces" in said(four, "deploy", "--shipped", "cap", *own, "--name", "check",
+                              "--force", "--no-compare")
     assert "cannot be named preferences" in said(
         four, "deploy", folder, "--name", "preferences", code=78)
 
@@ -438,7 +441,7 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
     assert "NEXT is not set" in said(four, "deploy", version("NEXT"), "--shadow", "1")
     assert "NEXT is not set" in said(four, "promote", "old", code=1)
     assert status() == 200
-    said(four, "deploy", version("NEXT"), "--force")
+    said(four, "deploy", version("NEXT"), "--force", "--no-compare")
     assert status() == 503 and findings(four, "NEXT") == [("warning", "secret_unset")]
     said(four, "secret", "set", "NEXT", "--tenant", acme, stdin="two")
     assert said(four, "secret", "rm", "FIRST", "--tenant", acme) == ""
@@ -453,12 +456,14 @@ def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: P
             shadow = admin(four, four.node, "POST", "/v1/functions/shadow",
                            {**broken, "percent": 1})
             assert shadow.status == 200, shadow
-        answer = admin(four, four.node, "POST", f"/v1/functions/{route}", {**broken, **more})
+        named = {"name": "old"} if route == "promote" else broken
+        answer = admin(four, four.node, "POST", f"/v1/functions/{route}", {**named, **more})
         assert answer.status == expected, answer
         assert (expected == 409) == ("FIRST is not set" in answer.text), answer
     said(four, "rollback", "old", "--to", working)
     assert said(four, "secret", "rm", "NEXT", "--tenant", "demo") == ""
-    assert "NEXT is in use by old" in said(four, "secret", "rm", "NEXT", "--tenant", acme)
+    assert "NEXT is in use by old" in said(four, "secret", "rm", "NEXT", "--tenant", acme, code=64)
+    assert said(four, "secret", "rm", "NEXT", "--tenant", acme, "--force") == ""
     said(four, "rm", "old")
     said(four, "secret", "set", "HOOK", "--tenant", acme, stdin="three")
     posts = "routes: [{path: /f/hook/*, methods: [POST]}]\n"
@@ -644,7 +649,7 @@ def test_a_new_version_sees_the_addresses_of_a_running_batch(four: Cluster, tmp_
     with ThreadPoolExecutor(2) as pool, redis.Redis(*split(four.node.resp), password=key) as client:
         over_http = pool.submit(Api(four.node, key).ok, "POST", "/v1/check", body)
         over_resp = pool.submit(client.mget, [f"after:marketing:news:{one}" for one in people])
-        deploy(four, newer, "--tenant", acme)
+        deploy(four, newer, "--tenant", acme, "--no-compare")
         assert {one["decision"] for one in over_http.result()["results"]} == {"allow"}
         assert set(over_resp.result()) == {b"0"}
 
@@ -688,7 +693,7 @@ def test_a_batch_that_outlasts_the_staleness_bound(
 
 def test_a_piped_row_omits_the_rule_check(four: Cluster, tmp_path: Path) -> None:
     """JSON and the response name the rule all the same."""
-    deploy(four, rule(tmp_path, "check", by_word(old='"deny"'), "sees: [address]"))
+    deploy(four, rule(tmp_path, "check", by_word(old='"deny"'), "sees: [address]"), "--no-compare")
     one = address("old")
     words = ("check", one, "--stream", "marketing", "--cluster", four.file)
     assert quell(*words).stdout == f"deny\t{one}\n"
@@ -729,7 +734,7 @@ def test_a_failing_rule_harms_no_other_tenant(
                 eventually(lambda: admin(four, four.node, "POST", "/v1/functions/canary", asked)
                            .status == 200, "the canary", every=0.1)
             else:
-                deploy(four, folder, "--tenant", acme)
+                deploy(four, folder, "--tenant", acme, "--no-compare")
         finally:
             is_deployed.set()
         own, other = (sender.result() for sender in senders)
@@ -760,7 +765,7 @@ def test_a_missing_rule_postpones_only_its_tenants_mail(
         assert cluster.node.is_ready() == bool(flags)
         if flags:
             added = quell("stream", "add", "resets", "--class", "transactional", "--tenant", acme,
-                          "--cluster", cluster.file)
+                          "--essential", "--cluster", cluster.file)
             assert added.returncode == 0, added
             assert Api(cluster.node, key).decision(address(), "resets", "*") == "unknown"
 

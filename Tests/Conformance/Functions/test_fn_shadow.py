@@ -92,7 +92,8 @@ def test_an_unknown_stream_is_a_refusal_and_leaves_no_trace(cluster, tmp_path):
 
 def test_each_message_of_a_rule_counts(cluster, tmp_path):
     sees = "sees: [address]\n"
-    deploy(cluster, rule(tmp_path, 'm.address.domain === "a.example" ? "deny" : "allow"', sees))
+    deploy(cluster, rule(tmp_path, 'm.address.domain === "a.example" ? "deny" : "allow"', sees),
+           "--no-compare")
     shadow(cluster, rule(tmp_path, 'm.address.domain === "b.example" ? "deny" : "allow"', sees))
     Api(cluster.node).check_many(["x@a.example", "x@b.example", "y@b.example", "x@c.example"])
     counts = comparison(cluster, "check")
@@ -102,7 +103,7 @@ def test_each_message_of_a_rule_counts(cluster, tmp_path):
 
 
 def test_a_fixture_that_lacks_an_input_is_skipped(cluster, tmp_path):
-    deploy(cluster, rule(tmp_path, '"allow"'))
+    deploy(cluster, rule(tmp_path, '"allow"'), "--no-compare")
     folder = rule(tmp_path, 'm.address.domain === "example.com" ? "deny" : "allow"',
                   "sees: [address]\n")
     (folder / "fixtures" / "deny.txt").write_text("deny\n")
@@ -119,7 +120,7 @@ def test_a_fixture_that_lacks_an_input_is_skipped(cluster, tmp_path):
     ("headers: [user-agent]", "headers: [referer, user-agent]\nvariables: {A: b}", None)])
 def test_the_manifest_is_compared(cluster, tmp_path, old, new, key):
     folder = hook(tmp_path, manifest="headers: [user-agent]")
-    deploy(cluster, folder)
+    deploy(cluster, folder, "--no-compare")
     edit(folder, "function.yaml", old, new)
     findings = inspection(cluster, folder)["findings"]
     assert [(one["kind"], one["detail"].split()[0]) for one in findings] == (
@@ -134,7 +135,7 @@ def test_a_route_below_another_one_is_a_finding(cluster, tmp_path):
     def add(path):
         edit(folder, "function.yaml", "routes: [", f"routes: [{{path: {path}, methods: [POST]}}, ")
         return folder
-    deploy(cluster, add("/hooks/mail/*"))
+    deploy(cluster, add("/hooks/mail/*"), "--no-compare")
     assert inspection(cluster, add("/hooks/other/*"))["findings"] == []
     findings = inspection(cluster, add("/hooks/mail/ses/*"))["findings"]
     assert [one["kind"] for one in findings] == ["manifest"]
@@ -152,10 +153,10 @@ def test_a_tenants_first_page_is_compared_with_the_one_that_it_replaces(cluster,
 
 
 def test_rollback_needs_a_target_after_the_voters_ended_a_canary(cluster, tmp_path):
-    older = deploy(cluster, rule(tmp_path, '"allow"'))["digest"]
-    good = deploy(cluster, rule(tmp_path, '"deny"'))["digest"]
+    older = deploy(cluster, rule(tmp_path, '"allow"'), "--no-compare")["digest"]
+    good = deploy(cluster, rule(tmp_path, '"deny"'), "--no-compare")["digest"]
     crashing = rule(tmp_path, 'm.topic ? m.no.such : "deny"', "sees: [names]")
-    deploy(cluster, crashing, "--canary", "100")
+    deploy(cluster, crashing, "--canary", "100", "--no-compare")
     api = Api(cluster.node)
     eventually(lambda: api.check(address()) and "reverted" in activation(cluster, "check"),
                "the end of the canary")

@@ -35,7 +35,7 @@ def test_status_after_a_node_was_replaced(fresh):
     active = json.loads(fn(three, "deploy", "--shipped", "cap", "--json"))["digest"][:12]
     canary = json.loads(fn(
         three, "deploy", "--shipped", "cap", "--message", "Next", "--canary", "10", "--json"))
-    eventually(lambda: len(activation(three, "check")["reports"]) == 6, "all nodes report")
+    eventually(lambda: len(activation(three, "cap")["reports"]) == 6, "all nodes report")
     three.nodes[2].stop()
     three.nodes[2].run()
     three.nodes[1].kill()
@@ -43,7 +43,7 @@ def test_status_after_a_node_was_replaced(fresh):
     three.nodes[1].run(wait=False)
 
     def status():
-        done = quell("fn", "status", "check", "--cluster", three.file)
+        done = quell("fn", "status", "cap", "--cluster", three.file)
         return [line.split() for line in done.stdout.splitlines() if line.startswith("  ")]
 
     def is_right():

@@ -65,7 +65,7 @@ def test_a_block_list_is_distributed_rolled_back_and_repaired(site, large, tmp_p
               "ada@spamtrap.example": "deny"}
     digest = deploy(site, large)["digest"]
     _, key = new_tenant(site)
-    deploy(site, example(tmp_path, "block-list"))
+    deploy(site, example(tmp_path, "block-list"), "--no-compare")
     decides(site.caches[0], {"reader0@example.net": "allow", "trap@example.net": "deny"})
     run("rollback", "block-list", "--cluster", site.file)
     replica = joiner(site, "r1", "z9", site.node.entry["peer"])

@@ -175,7 +175,7 @@ def test_too_much_in_a_request_is_413(one, tmp_path):
     assert post(128).text == "128 staged.\n"
     edit(folder, "function.yaml", "staged_effects: 128", "staged_effects: 16")
     edit(folder, "function.yaml", "request_bytes: 17408", "request_bytes: 5120")
-    deploy(one, folder)
+    deploy(one, folder, "--no-compare")
     for _ in range(5):
         assert "16 recipients" in problem(post(17), 413)["detail"]
         assert "This function accepts up to 49" in problem(post(1, 6_000), 413)["detail"]

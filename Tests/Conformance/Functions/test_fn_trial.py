@@ -192,7 +192,7 @@ def test_a_check_never_goes_back_to_none(three, tmp_path):
             == {"n1": 20, "n2": 20, "n3": 20}, "three reports on n1", every=0.05)
         assert activation(three, "check")["generation"] == done["generation"]
     finally:
-        fn(three, "rollback", "check")
+        fn(three, "rm", "check")
 
 
 def test_a_shadow_that_loosens_is_not_promoted(three, tmp_path):
@@ -280,10 +280,10 @@ def test_a_canary_that_fails_is_answered_for_by_what_serves(three, tmp_path):
         assert "Really stop?" in visit(three.node, "GET", api.token(address())).text
     assert "100 %" in fn(three, "status", "unsubscribe")
     told(three, "canary", "unsubscribe", "0")
-    told(three, "rollback", "unsubscribe")
+    told(three, "rm", "unsubscribe")
     # Checks: neither an allow of what serves becomes a denial, nor the reverse.
     odd = "item.recipient.low % 2 == 0 ? .deny : .allow"
-    deploy(three, check_function(tmp_path / "a", "        " + odd))
+    deploy(three, check_function(tmp_path / "a", "        " + odd), "--no-compare")
     readers = [address() for _ in range(40)]
     said = [one["decision"] for one in api.check_many(readers)]
     assert set(said) == {"allow", "deny"}
@@ -295,7 +295,7 @@ def test_a_canary_that_fails_is_answered_for_by_what_serves(three, tmp_path):
     assert [one["decision"] for one in api.check_many(readers)] == said
     assert [api.decision(reader) for reader in readers] == said
     told(three, "canary", "check", "0")
-    told(three, "rollback", "check")
+    told(three, "rm", "check")
 
 
 def test_two_activations_at_once(three, tmp_path):

@@ -111,7 +111,7 @@ def test_a_fixture_that_gets_5xx(tmp_path):
 def test_silence_is_no_evidence(site):
     """A pipeline's key suffices. A tenant's key learns nothing about the lost node."""
     made = command(site, "key", "add", "ci", "--scopes", "deploy", "--functions", "mine", "--json")
-    key, viewer = json.loads(made.stdout)["key"], site.add_key("view")
+    key, viewer = json.loads(made.stdout)["key"], site.add_key("view", sees_cluster=True)
     assert post(site, "activate", key, digest=site.new, keep_grant=True).status == 403
 
     def reason():

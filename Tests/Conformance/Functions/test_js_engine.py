@@ -5,7 +5,7 @@ import json
 import pytest
 
 from api import Api
-from bare_engine import ENGINE
+from bare_engine import ENGINE, Script, body_of, request
 from engine_fuzz import TARGETS, fuzz
 from engine_memory import BODIES, CASES, fits, fitting_bodies
 from scripts import deploy, needs_engine, project
@@ -28,6 +28,15 @@ def test_what_fitted_in_release_0_8_still_fits(name):
 def test_a_large_body_that_fitted_in_release_0_8_still_fits(name):
     sizes = BODIES[name][3]
     assert fitting_bodies(ENGINE, name, sizes) == set(sizes)
+
+
+def test_from_hex():
+    script = Script("""export default { fetch: () => Response.json(
+      ["", "00fF9a", "abc", "0g", "@0", "0 ", "é", 12].map((digits) => {
+        try { return [...Uint8Array.fromHex(digits)]; } catch (error) { return error.name; }
+      })) };""")
+    assert json.loads(body_of(script.call(request({})))) == [
+        [], [0, 255, 154], *["SyntaxError"] * 5, "TypeError"]
 
 
 def test_a_webhook_stores_8000_opt_outs_in_one_call(fresh, tmp_path):

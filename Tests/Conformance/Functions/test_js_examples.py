@@ -74,8 +74,8 @@ def test_role_accounts(one, tmp_path):
     question = b"request=smtpd_access_policy\npolicy_context=marketing\nrecipient=%s\n\n"
     assert b"REJECT" in ask(one.node.entry["policy"], question % b"ada@competitor.example")
     assert b"DUNNO" in ask(one.node.entry["policy"], question % b"ada@example.com")
-    assert run("logs", "check", "--cluster", one.file) == ""
-    run("rm", "check", "--cluster", one.file)
+    assert run("logs", "role-accounts", "--cluster", one.file) == ""
+    run("rm", "role-accounts", "--cluster", one.file)
 
 
 @pytest.mark.parametrize("is_night", [True, False], ids=["night", "day"])
@@ -103,7 +103,7 @@ def test_quiet_hours(one, tmp_path, is_night):
     else:
         eventually(lambda: api.decision(address()) == "allow", "the node counts")
         assert [api.decision(reader) for _ in range(4)] == ["allow"] * 3 + ["deny"]
-    run("rm", "check", "--cluster", one.file)
+    run("rm", "quiet-hours", "--cluster", one.file)
 
 
 def test_survey(one, tmp_path):
@@ -207,7 +207,7 @@ def test_a_form_reaches_the_function_that_rendered_it(one, tmp_path):
 
     def pages():
         return {post(one.node, token, confirm="1").text, post(one.node, token, form="a").text}
-    deploy(one, first)
+    deploy(one, first, "--no-compare")
     deploy(one, second, "--shadow", "100")
     assert pages() == {"unsubscribe"}
     run("promote", "preferences", "--cluster", one.file)

@@ -48,7 +48,7 @@ def test_a_webhook_stores_its_opt_outs_or_fails(fresh, tmp_path):
           job.catch(() => {});
           ctx.waitUntil(job);
           return new Response("ok");
-        } };""", HOOK + "limits: {staged_effects: 4, request_bytes: 262144, deadline_ms: 50}"))
+        } };""", HOOK + "limits: {staged_effects: 4, request_bytes: 262144, memory_pages: 32}"))
 
     def outcome(*others, **members):
         reader = address()
@@ -181,7 +181,8 @@ def test_refused_headers_and_errors_of_packages_are_named(fresh, tmp_path):
           return need(depth - 1) + 1; }"""})
     one = fresh()
     deploy(one, folder)
-    deploy(one, project(tmp_path, "unsubscribe", OK.replace('"ok"', f'"ok",{{headers:{nosniff}}}')))
+    deploy(one, project(tmp_path, "unsubscribe", OK.replace('"ok"', f'"ok",{{headers:{nosniff}}}')),
+           "--no-compare")
     page = visit(one.node, "GET", Api(one.node).token(address()))
     for answer in (get(one.node, "/f/named/"), page):
         assert answer.text == "ok" and [value for _, value in answer.headers].count("nosniff") == 1

@@ -205,7 +205,7 @@ def test_a_page_cannot_lose_an_opt_out(four, tmp_path):
         export default { fetch(request, env, { link }) {
           if (link.outcome === "one-click") throw new Error();
           return new Response(`${link.outcome} ${link.stream} ${link.topic}`);
-        } };"""))
+        } };"""), "--no-compare")
     api, first, second = Api(four.node), address(), address()
     assert one_click(four.node, api.token(first)).status == 200
     assert api.decision(first) == "deny"
@@ -261,5 +261,5 @@ def test_nodes_check_signature_and_level(four, tmp_path):
     content = unsigned(tmp_path)
     assert "not signed" in publish(content).text
     manifest, *rest = unpacked(content[:-1])
-    later = manifest.replace(b"javascript: 1", b"javascript: 2")
+    later = manifest.replace(b"javascript: 1", b"javascript: 3")
     assert "newer JavaScript API" in publish(artifact(later, *rest, seed(four), tmp_path)[0]).text

@@ -181,7 +181,7 @@ def test_a_form_without_the_capability_is_reported(tmp_path, fresh):
     one = fresh()
     folder = project(tmp_path, "unsubscribe", """export default {
         fetch: () => new Response('<input name="quell-form">') };""")
-    done = quell("fn", "deploy", folder, "--cluster", one.file, env=CACHE)
+    done = quell("fn", "deploy", folder, "--no-compare", "--cluster", one.file, env=CACHE)
     assert done.returncode == 0 and "{forms: true}" in done.stderr, done
     token = Api(one.node).token("ada@example.com")
     for _ in range(2):
@@ -290,9 +290,10 @@ def test_a_test_message_is_what_a_node_passes(tmp_path, manifest, body):
     (folder / "src" / "index.test.js").write_text(
         f'import {{ assert, message, test }} from "quell:test";\n'
         f'function body() {{ {body} }}\nbody();\ntest("message", body);')
-    done = quell("fn", "test", folder, env=CACHE)
+    done, is_invalid = quell("fn", "test", folder, "--no-strict", env=CACHE), "ada@" in body
+    assert quell("fn", "test", folder, env=CACHE).returncode == is_invalid
     assert done.returncode == 0 and done.stdout.count("\tpassed\t") == 2, done
-    assert ('no rule for "ada@"' in done.stderr) == ("ada@" in body)
+    assert ('no rule for "ada@"' in done.stderr) == is_invalid
 
 
 def test_warm_calls_keep_memory_flat(tmp_path):

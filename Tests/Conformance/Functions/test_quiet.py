@@ -40,8 +40,8 @@ def quiet(tmp_path_factory):
          "Door.decide(kind, length) { item, now in Check.decide(item, nowMillis: now) }", RULE)
     edit(made, "function.yaml", "artifact_bytes: 8192", "artifact_bytes: 16384")
     with Cluster(folder / "dev", "--worker-threads", "1") as cluster:
-        done = quell("stream", "add", "bills", "--class", "transactional", "--cluster",
-                     cluster.file)
+        done = quell("stream", "add", "bills", "--class", "transactional", "--no-essential",
+                     "--cluster", cluster.file)
         assert done.returncode == 0, done.stderr
         runs(cluster.node, "check", deploy(cluster, made)["digest"])
         yield cluster

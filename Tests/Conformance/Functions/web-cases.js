@@ -75,4 +75,7 @@ globalThis.cases = [
   }, [201, "application/json", "[1]"]],
   [thrown(() => new Response("", { status: 99 })), "RangeError"],
   [thrown(() => new Response("text", { status: 204 })), "TypeError"],
+  [() => [BigInt.asUintN(64, -1n), BigInt.asUintN(32, 3n << 31n)].join(),
+    "18446744073709551615,2147483648"],
+  [() => [-5n < -0.5, -5n > -1e10], [true, true]],
 ];

@@ -45,6 +45,23 @@ def test_what_is_stored(cluster: Cluster, api: Api, name: str) -> None:
     assert records(api, by_command) == records(api, by_http) == [expected]
 
 
+@pytest.mark.parametrize("template", [
+    "email,blocked\n{},true", "email,blocked,unsubscribed\n{},true,true",
+    "email,do_not_contact,unsubscribed\n{},true,true", "email,reason\n{},blocklisted"])
+def test_only_a_reason_blocks_an_essential_stream(cluster: Cluster, api: Api,
+                                                  template: str) -> None:
+    """The name of a column, or a word that shows no cause, is no reason."""
+    by_command, by_http = address(), address()
+    run(cluster, "import", "-", "--stream", "login", code=64, stdin=template.format(by_command))
+    answer = api.send("POST", "/v1/import?stream=login", template.format(by_http),
+                      media_type="text/csv")
+    assert (answer.status, answer.json()["without_reason"]) == (422, {"count": 1, "line": 2})
+    assert records(api, by_command) == records(api, by_http) == [("*", "*", "unsubscribe")]
+    run(cluster, "import", "-", "--stream", "login", "--reason", "manual",
+        stdin=template.format(by_command))
+    assert ("login", "*", "manual") in records(api, by_command)
+
+
 @pytest.mark.parametrize("template, query, warning", [
     (*FLAGGED["a log"][:2], "stored for all streams"),
     ("email,reason\nLEFT,do not contact", "stream=*", "stops only marketing mail"),

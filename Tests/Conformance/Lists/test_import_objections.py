@@ -16,7 +16,7 @@ SETTINGS = """tenants:
     streams:
       news: {class: marketing}
       offers: {class: marketing}
-      digest: {class: transactional}
+      digest: {class: transactional, essential: false}
       login: {class: transactional, essential: true}
 """
 STREAMS = ["news", "offers", "digest", "login"]
@@ -67,7 +67,9 @@ def command(shop, text, stream, *flags):
 def by_command(shop, text, stream, *flags):
     done = command(shop, text, stream, "--json", *flags)
     report = json.loads(done.stdout or "{}")
-    assert report and done.returncode == (65 if report["invalid"] else 0), done
+    needs_reason = stream == "login" and "without a reason" in done.stderr
+    assert report, done
+    assert done.returncode == (64 if needs_reason else 65 if report["invalid"] else 0), done
     return report
 
 
@@ -81,7 +83,8 @@ def by_route(shop, text, stream, *flags):
     query = "".join(f"&{flag[2:].replace('-', '_')}" for flag in flags)
     answer = shop.send("POST", f"/v1/import?stream={stream}{query}", text.encode(),
                        media_type="text/plain")
-    assert answer.status == (422 if "valid_rejected" in answer.json() else 200), answer
+    is_refused = answer.json().keys() & {"valid_rejected", "without_reason"}
+    assert answer.status == (422 if is_refused else 200), answer
     return answer.json()
 
 
@@ -137,9 +140,6 @@ def test_removing_a_bounce_leaves_what_the_objection_alone_stores(shop, seed):
         by_route(shop, written([{"email": alone, name: value}], chance), stream)
         for who in both, bounced:
             remove(shop, who, BOUNCED)
-        if name == "unsubscribe_reason" and ("login", "manual") in records(shop, both):
-            # Free text has displaced the bounce's reason, so the row's own record is a block.
-            remove(shop, both, ["manual"])
         assert records(shop, both) == records(shop, alone), case
         assert denied(shop, both) == denied(shop, alone) != [], case
         assert denied(shop, bounced) == [], case
@@ -177,10 +177,10 @@ def test_the_second_record(shop, load, columns, cells, flags, stored):
     assert {reason for _, reason in records(shop, who)} == stored
 
 
-def test_an_opt_out_stops_marketing_beside_a_block_of_an_essential_stream(shop):
+def test_an_opt_out_beside_a_vague_state_stops_no_essential_stream(shop):
     who = address()
     by_route(shop, f"email,unsubscribed,contact_status\n{who},true,inactive\n", "login")
-    assert denied(shop, who) == ["news", "offers", "login"]
+    assert denied(shop, who) == ["news", "offers"]
 
 
 @pytest.mark.parametrize("load", [by_command, by_route])

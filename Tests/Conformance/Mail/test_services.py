@@ -409,7 +409,7 @@ def test_secrets_are_named_and_never_told(connected):
         assert not path.is_file() or key not in path.read_bytes(), path
     event = {"event-data": {"event": "opened", "recipient": "a@example.org"}}
     assert connected.send(connected.mailgun, event).status == 200
-    verb("rm", "MAILGUN_SIGNING_KEY")
+    verb("rm", "MAILGUN_SIGNING_KEY", "--force")
     eventually(lambda: connected.send(connected.mailgun, event).status == 401, "the end")
     connected.set("MAILGUN_SIGNING_KEY", connected.mailgun.key)
     eventually(lambda: connected.send(connected.mailgun, event).status == 200, "the key")

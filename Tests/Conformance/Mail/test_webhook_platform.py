@@ -17,7 +17,7 @@ import signing
 from api import Api, problem
 from cluster import (
     DEADLINE, Answer, Cluster, Dialed, address, call, eventually, exchange, quell, split)
-from fn import admin
+from fn import admin, seed
 from scripts import deploy, needs_engine, project, run
 
 URL = "/f/webhook?tenant_tag=ses:tenant-name"
@@ -251,22 +251,21 @@ def test_a_customers_secret_reaches_only_that_customer(platform: Platform, tmp_p
 
 
 def test_the_grant_covers_one_version(platform: Platform) -> None:
-    """A canary gets none of the events, and neither a deploy nor a rollback inherits the grant."""
+    """A canary gets none of the events, and `--no-keep-grant` leaves the grant behind."""
     customer = platform.add()
 
     def outcome(url: str = URL) -> tuple[int, list[str]]:
         who = address()
         return platform.post([event(customer, who)], url=url).status, list(platform.stored(who))
-    assert "covers only version" in platform.run(
-        "fn", "deploy", "--shipped", "webhook", "--message", "second", "--canary", "100")
+    platform.run("fn", "deploy", "--shipped", "webhook", "--message", "second", "--canary", "100")
     assert outcome() == (200, [customer])
-    platform.run("fn", "promote", "webhook", "--force")
+    platform.run("fn", "promote", "webhook", "--force", "--no-keep-grant")
     assert outcome() == outcome("/f/webhook") == (503, [])
     assert "inactive" in platform.run("fn", "grant", "list")
     assert "grant_inactive" in quell("doctor", "--json", "--cluster", platform.cluster.file).stdout
     platform.grant()
     assert outcome() == (200, [customer])
-    platform.run("fn", "rollback", "webhook")
+    platform.run("fn", "rollback", "webhook", "--no-keep-grant")
     assert outcome() == (503, [])
     platform.grant()
     assert outcome() == (200, [customer])
@@ -277,24 +276,33 @@ def test_the_grant_covers_one_version(platform: Platform) -> None:
 
 
 def test_a_grant_is_not_lost_silently(platform: Platform) -> None:
-    """Three commands warn without failing, and only `--keep-grant` carries it over."""
+    """An admin's activation moves it, and a deploy key's is refused."""
     customer, deploy = platform.add(), ("fn", "deploy", "--shipped", "webhook", "--message")
 
     def is_stored() -> bool:
         return platform.post([event(customer, address())]).status == 200
-    assert "grant" not in platform.run(*deploy, "kept", "--keep-grant") and is_stored()
+    assert "grant" not in platform.run(*deploy, "kept") and is_stored()
     assert "grant" not in platform.run(*deploy, "kept", "--dry-run")
     refused = quell(*deploy, "next", "--watch", "1s", "--cluster", platform.cluster.file)
     assert refused.returncode == 64 and "has a grant" in refused.stderr, refused
     platform.run(*deploy, "next", "--canary", "50")
-    for words in (["fn", "promote", "webhook"], ["fn", "status"], ["status"]):
+    platform.run("fn", "promote", "webhook", "--no-keep-grant")
+    for words in (["fn", "status"], ["status"]):
         assert "quell fn grant add webhook" in platform.run(*words)
     platform.run(*deploy, "last", "--canary", "50")
     for verb in ("promote", "rollback"):
-        assert "grant" not in platform.run("fn", verb, "webhook", "--keep-grant") and is_stored()
+        assert "grant" not in platform.run("fn", verb, "webhook") and is_stored()
+    made = platform.run("key", "add", "ci", "--tenant", "platform", "--scopes", "deploy",
+                        "--all-tenants", "--functions", "webhook")
+    pipeline = {"QUELL_ADMIN_URL": platform.cluster.node.admin,
+                "QUELL_ADMIN_KEY": re.search(r"qk_\S+", made)[0],
+                "QUELL_DEPLOYER_KEY": seed(platform.cluster)}
+    for words in ((*deploy, "key"), ("fn", "rollback", "webhook", "--no-keep-grant")):
+        refused = quell(*words, env=pipeline)
+        assert refused.returncode == 77 and "grant" in refused.stderr and is_stored(), refused
     platform.run("fn", "grant", "rm", "webhook")
-    refused = quell(*deploy, "last", "--keep-grant", "--cluster", platform.cluster.file)
-    assert "no grant to keep" in refused.stderr and not is_stored()
+    platform.run(*deploy, "last", "--keep-grant")
+    assert not is_stored()
 
 
 def test_an_unknown_tenant_is_delivered_again(platform: Platform) -> None:

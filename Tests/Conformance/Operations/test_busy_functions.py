@@ -178,6 +178,27 @@ def test_a_drained_cache_node_delivers_its_queued_opt_outs_before_it_stops(tmp_p
         assert {at_voter.decision(person) for person in people} == {"deny"}
 
 
+def test_a_stop_runs_every_received_call(hook):
+    """Some calls are queued, and others are still unread or pipelined when SIGTERM arrives."""
+    node, people = hook.node, [address() for _ in range(440)]
+    links = long_queue(hook, lambda at: hook.request("basic", 2 * hook.call_work, people[at]))
+    with stopped(node):
+        for first, second in zip(people[400::2], people[401::2]):
+            link = send(node, *hook.request("basic", 0, first))
+            path, body, headers = hook.request("basic", 0, second)
+            fields = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+            link.send(f"POST {path} HTTP/1.1\r\nHost: quell\r\n{fields}"
+                      f"Content-Length: {len(body)}\r\n\r\n".encode() + body)
+            links.append(link)
+        for link in links[:399] + links[400:]:
+            link.close()
+        node.signal(signal.SIGTERM)
+    assert ran_at(links[399]) and node.reap() == 0
+    restart(hook)
+    api = Api(node, hook.key)
+    assert [at for at, person in enumerate(people) if api.decision(person) != "deny"] == []
+
+
 @pytest.mark.slow
 def test_a_caller_is_refused_after_30_seconds_with_a_status_that_it_retries(hook):
     node, person = hook.node, address()
@@ -229,7 +250,9 @@ def test_departed_calls_are_dropped_only_beyond_half_of_the_connections(hook):
 
     def stored():
         return [result["decision"] for result in api.check_many(people)].count("deny")
-    eventually(lambda: stored() + overload(node, "dropped") == 80, "every call is accounted for")
+    # The node can refuse a call before it has read that the caller left.
+    eventually(lambda: stored() + overload(node, "dropped") + overload(node, "refused") == 80,
+               "every call is accounted for")
     assert 45 <= stored() < 60
 
 

@@ -101,14 +101,15 @@ def test_log_in_ends_with_its_key(three):
     done = quell("key", "add", "guest", "--scopes", "view", "--cluster", three.file, "--json")
     _, headers = log_in(three.node, json.loads(done.stdout)["key"])
     assert ask(three.node, headers, "/v1/session").json() == {
-        "role": "view", "tenant": "demo", "name": "guest"}
+        "role": "view", "tenant": "demo", "name": "guest", "tenant_only": True,
+        "rules_active": False}
     assert quell("key", "rm", "guest", "--cluster", three.file).returncode == 0
     problem(ask(three.node, headers), 401)
 
 
 def test_team_looks_at_its_own_tenant(three):
     """Scope `view`: the cluster's state, own people and lists; nothing else, and no change."""
-    node, headers = three.node, bearer(three.add_key("view"))
+    node, headers = three.node, bearer(three.add_key("view", sees_cluster=True))
     reader = address()
     Api(node).suppress(reader)
     assert quell("tenant", "add", "rival", "--cluster", three.file).returncode == 0
@@ -117,7 +118,7 @@ def test_team_looks_at_its_own_tenant(three):
     for path in ("/v1/streams", "/v1/topics"):
         assert ask(node, headers, path, tenant="demo").status == 200, path
     for path in ("/v1/streams", "/v1/topics", "/v1/suppressions", "/v1/check"):
-        problem(ask(node, headers, path, tenant="rival", address=reader, stream="marketing"), 403)
+        problem(ask(node, headers, path, tenant="rival"), 403)
     marks = ask(node, headers, "/v1/suppressions", tenant="demo", address=reader).json()["marks"]
     assert [mark["suppressed"] for mark in marks] == [True]
     place = {"address": reader, "stream": "marketing", "topic": "news", "reason": "unsubscribe"}
@@ -276,7 +277,7 @@ def test_team_finds_no_button_that_changes(browser, three):
     """A log-in of scope `view` sees its people, and nothing that it may not press."""
     reader = address()
     Api(three.node).suppress(reader)
-    enter(browser, three.node, three.add_key("view"))
+    enter(browser, three.node, three.add_key("view", sees_cluster=True))
     eventually(lambda: browser.driver.title == "Recipient - Quell", "the tenant's first page")
     for page in PAGES:
         go(browser, page)
@@ -355,7 +356,7 @@ def test_traffic(browser, fresh):
     browser.keep_picture("traffic")
     assert quell("tenant", "add", "rival", "--cluster", one.file).returncode == 0
     rival = json.loads(quell("key", "add", "look", "--tenant", "rival", "--scopes", "view",
-                             "--json", "--cluster", one.file).stdout)["key"]
+                             "--no-tenant-only", "--json", "--cluster", one.file).stdout)["key"]
     traffic = ask(one.node, bearer(rival), "/v1/traffic").json()
     assert traffic["imports"] == [] and not any(traffic["minutes"].values())
     assert ask(one.node, bearer(rival), "/v1/counts", tenant="rival").json()["counts"] == []

@@ -197,7 +197,8 @@ def test_health_counts_cache_nodes_and_silent_members(browser, site):
 def test_a_rule_that_denies_everything(browser, site):
     folder = project(site.dir, "strict", 'export default { check: () => ({ deny: "closed" }) };',
                      "reasons: [closed]\nlimits: {deadline_ms: 50}")
-    edit(folder, "function.yaml", "kind: http", "kind: check")
+    edit(folder, "function.yaml", "kind: http",
+         "kind: check\nclasses: [marketing, transactional]")
     (folder / "fixtures" / "smoke.http").write_text("GET /v1/check?stream=marketing&address=a@b.de")
     deploy(site, folder, "--shadow", "100")
     eventually(lambda: Api(site.node).check(address())
@@ -244,7 +245,7 @@ def test_a_shadow_that_loses_opt_outs(browser, site, shadow):
 def test_a_failing_canary_has_its_own_row(browser, site):
     failing = hook(site.dir, "true")
     edit(failing, "src/index.ts", '"error"', '"new"')
-    deploy(site, failing, "--canary", "100", "--region", "eu")
+    deploy(site, failing, "--canary", "100", "--region", "eu", "--no-compare")
     enter(browser, site.node, site.admin_key)
     browser.reads("hook runs a canary", "100 % in eu")
     go(browser, "Functions")

@@ -11,7 +11,7 @@ from terminal import at_terminal
 
 
 def doctor(folder, data):
-    """With the default `public_url`, so that the command contacts no other machine."""
+    """Without `public_url`, so that the command contacts no other machine."""
     (folder / "quell.yaml").write_text(f"data: {data}\n")
     return quell("doctor", "--config", "quell.yaml", cwd=folder).stdout
 

@@ -153,7 +153,7 @@ def test_a_function_sees_the_address_and_cannot_override_a_rule(ruled, tmp_path)
         client = redis.Redis(*split(ruled.node.resp), password=ruled.api_key)
         assert client.smismember("marketing:news", people) == [1, 0, 1, 0]
     finally:
-        run(ruled, "fn", "rm", "check")
+        run(ruled, "fn", "rm", "role-accounts")
 
 
 def test_a_rule_invalidates_what_clients_remember(ruled):

@@ -23,8 +23,8 @@ SETTINGS = """tenants:
   shop:
     streams:
       news: {class: marketing, topics: [weekly]}
-      digest: {class: transactional, topics: [weekly, daily]}
-      account: {class: transactional, essential: true, topics: [weekly]}
+      digest: {class: transactional, essential: false, topics: [weekly, daily]}
+      account: {class: transactional, essential: false, topics: [weekly]}
       login: {class: transactional, essential: true}
 """
 SCRIPT = """export default { async fetch(request, env, ctx) {
@@ -121,6 +121,7 @@ def _shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
     with Cluster(folder / "dev", "--worker-threads", "1", "--mail-domain", "m.example.com",
                  caches=1) as cluster:
         run(cluster, "settings", "apply", "-", stdin=SETTINGS)
+        run(cluster, "stream", "set", "account", "--essential", "--tenant", "shop")
         key = run(cluster, "key", "add", "all", "--tenant", "shop", "--scopes",
                   "check,link,suppress,consent,import,export").stdout.strip()
         hook = json.loads(run(cluster, "fn", "deploy", "--shipped", "webhook", "--json").stdout)
@@ -146,11 +147,37 @@ def test_the_sender_blocks(shop: Shop, stream: str, topic: str) -> None:
     assert shop.stores(lambda who: shop.sadd(who, stream, topic), block)
     for entrance in (shop.function, shop.imported):
         assert shop.stores(lambda who: entrance(who, stream, topic, "manual"), block), entrance
+    if (stream, topic) == ("account", "*"):
+        return  # the next test has the writes without a reason
     usual = (stream, topic, "unsubscribe") if stream == "news" else block
     for entrance in (shop.api, shop.preferences):
         assert shop.stores(lambda who: entrance(who, stream, topic), usual), entrance
     listed = (stream, topic, "import") if stream == "news" else block
     assert shop.stores(lambda who: shop.imported(who, stream, topic, "import"), listed)
+
+
+@pytest.mark.parametrize("reason, expected", [
+    (None, MARKETING), ("unsubscribe", MARKETING), ("manual", ("login", "*", "manual"))])
+def test_an_essential_stream_needs_a_reason(shop: Shop, tmp_path: Path, reason: str | None,
+                                            expected: Record) -> None:
+    """A refused write stores the opt-out of every recipient all the same."""
+    stated = {"reason": reason} if reason else {}
+    for api in (shop.voter, shop.edge):
+        first, second = address(), address()
+        for answer in (
+                api.send("POST", "/v1/suppressions", dict(stated, address=first, stream="login")),
+                api.send("POST", "/v1/import?" + urlencode({"stream": "login"} | stated), second,
+                         media_type="text/csv")):
+            assert answer.status == (200 if reason else 422), answer
+            assert reason or "`manual`" in answer.text
+        eventually(lambda: shop.records(first) == shop.records(second) == {expected}, "the records")
+    file, flags = tmp_path / "list.txt", ["--stream", "login", *["--reason", reason] * bool(reason)]
+    for words in (("import", str(file)), ("suppress", "--file", str(file))):
+        people = [address() for _ in range(12)]
+        file.write_text("\n".join(people))
+        shop.command(*words, *flags, code=0 if reason else 64)
+        assert all(shop.records(who) == {expected} for who in people), words
+    shop.command("import", str(file), "--dry-run", *flags, code=0 if reason else 64)
 
 
 @pytest.mark.parametrize("stream, topic", [*SCOPES, ("*", "*")])
@@ -221,8 +248,25 @@ def test_the_log_and_doctor_name_the_mapping(shop: Shop) -> None:
     eventually(lambda: "?group.NAME=digest/TOPIC" in says("fn", "logs", "webhook"), "the log")
     eventually(lambda: re.search(r"^note\t.*\?group\.NAME=", says("doctor"), re.M), "a note")
     assert "note\tstream transactional of demo is not essential" in says("doctor")
-    run(shop.cluster, "stream", "add", "transactional", "--tenant", "shop")
+    run(shop.cluster, "stream", "add", "transactional", "--class", "marketing", "--tenant", "shop")
     assert "note\tstream transactional of shop has the class marketing" in says("doctor")
+
+
+def test_a_domain_rule_for_an_essential_stream_needs_a_reason(shop: Shop) -> None:
+    """It is no recipient's opt-out, so the node does not store it for marketing mail instead."""
+    done = quell("tenant", "domain-rules", "shop", "on", "--cluster", shop.cluster.file)
+    assert done.returncode == 0, done
+    body = {"domain": "unsure.example", "stream": "login"}
+    problem(shop.voter.send("POST", "/v1/suppressions", body), 422)
+    assert shop.voter.ok("GET", "/v1/suppressions?domain=unsure.example")["marks"] == []
+
+
+def test_preferences_stop_no_essential_stream(shop: Shop) -> None:
+    who = address()
+    body = {"address": who, "stream": "login", "topics": {"*": False}}
+    refusal = problem(shop.voter.send("PUT", "/v1/preferences", body), 422)
+    assert refusal["code"] == "essential_stream" and "`manual`" in refusal["detail"]
+    assert shop.records(who) == {MARKETING}
 
 
 def test_pages_say_what_continues(shop: Shop) -> None:
@@ -265,7 +309,8 @@ def test_the_setting(shop: Shop) -> None:
 
 
 def test_replacing_wrong_blocks(shop: Shop) -> None:
-    run(shop.cluster, "stream", "add", "old", "--class", "transactional", "--tenant", "shop")
+    run(shop.cluster, "stream", "add", "old", "--class", "transactional", "--no-essential",
+        "--tenant", "shop")
     guessed, staff, both = [address() for _ in range(600)], address(), address()
     shop.voter.suppress(both, "old", "*")
     shop.voter.suppress(staff, "old", "*")

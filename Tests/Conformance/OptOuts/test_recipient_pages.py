@@ -94,7 +94,8 @@ def test_a_script_gets_names_titles_and_state(shop, tmp_path):
           const { stream, topic, streamTitle, topicTitle, topics, state } = link;
           return new Response(
             JSON.stringify({ names: [stream, topic, streamTitle, topicTitle], topics, state }));
-        } };""", "capabilities: {stage: [suppress], forms: true}\nlimits: {staged_effects: 1}"))
+        } };""", "capabilities: {stage: [suppress], forms: true}\nlimits: {staged_effects: 1}"),
+           "--no-compare")
     api, reader = Api(shop.node), address()
     api.suppress(reader, topic="offers")
     path = f"/u/{api.token(reader)}?preferences"

@@ -127,7 +127,7 @@ def test_a_refused_change_stores_its_opt_outs(api, status, fault):
 
 
 @pytest.mark.parametrize("more", [
-    {"topics": {"*": False, "news": True}}, {"ref": "x" * 2000}, {"colour": "red"}])
+    {"topics": {"*": False, "news": True}}, {"ref": "x" * 2000}, {"topic": "offers"}])
 def test_a_malformed_change_stores_its_opt_outs(api, more):
     """Even if the request has nothing else to do."""
     body = {"address": (reader := address()), "stream": "marketing", "topics": {"news": False}}

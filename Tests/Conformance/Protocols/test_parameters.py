@@ -1,4 +1,4 @@
-"""The rule for parameters: no route carries out a dry run, and unknown names are reported."""
+"""The rule for parameters: no route carries out a dry run, and unknown names are refused."""
 
 import json
 from collections.abc import Iterator
@@ -8,10 +8,14 @@ import pytest
 
 from api import FORM, Api, one_click, problem
 from cluster import Answer, Cluster, address, call, eventually
+from subscriber import put
 
 HEADER = "Quell-Unknown-Parameters"
 EXEMPT = {"/v1/check", "/v1/prepare", "/v1/observe", "/u/{token}", "/u/m/{token}",
           "/f/{name}/{path}"}
+OPT_OUTS = {("post", "/v1/suppressions"), ("put", "/v1/preferences")}
+# This needs a key without a tenant.
+OTHER_KEYS = {"/v1/changes/all"}
 # These take a POST, but change nothing.
 READING = {"/v1/links", "/v1/people", "/v1/import/order", "/v1/import/echoes",
            "/v1/preferences/links", "/v1/functions/plan", "/v1/functions/probe"}
@@ -107,27 +111,71 @@ def test_routes_that_write_nothing_accept_a_dry_run(site: Site) -> None:
     """So does repair, which has one."""
     links = site.send("public", "POST", "/v1/links",
                       {"stream": "marketing", "addresses": [address()], "dry_run": True})
-    assert (links.status, links.header(HEADER)) == (200, "dry_run")
+    assert (links.status, links.header(HEADER)) == (200, None)
     repair = site.send("admin", "POST", "/v1/repair", {"dry_run": True})
     assert (repair.status, repair.header(HEADER)) == (200, None)
 
 
-def test_unknown_names_are_accepted_and_listed(site: Site) -> None:
-    """In immediate, deferred, relayed and streamed responses."""
-    body = {"address": address(), "stream": "marketing", "topics": "news"}
-    for answer, names in [
-        (site.send("admin", "GET", "/v1/streams?Tenant=demo&page=2&page=3"), "page"),
-        (site.send("public", "POST", "/v1/suppressions?reason=legal", body), "reason, topics"),
-        (site.send("admin", "POST", "/v1/suppressions?tenant=demo", body), "topics"),
-        (site.send("public", "POST", "/v1/import?stream=marketing&colum=a", address(),
-                   "text/plain"), "colum"),
-        (site.send("public", "GET", "/v1/export?since=2020"), "since"),
-        (site.send("admin", "GET", "/v1/tenants?a%0D%0Ab:%20%C3%A4=1"), "a?b???"),
-        (site.send("admin", "GET", "/v1/streams?tenant=demo"), None),
-    ]:
-        assert (answer.status, answer.header(HEADER)) == (200, names), answer
+@pytest.mark.parametrize("listener", ["public", "admin"])
+def test_every_route_refuses_an_unknown_name(site: Site, listener: str) -> None:
+    """The error names it, and nothing changes."""
+    before = site.state()
+    for path, item in site.send(listener, "GET", "/v1/openapi.json").json()["paths"].items():
+        for method in {"get", "post", "put", "delete"} & item.keys():
+            if (path in EXEMPT | OTHER_KEYS or (method, path) in OPT_OUTS
+                    or not path.startswith("/v1/")):
+                continue
+            answers = [site.send(listener, method.upper(), path + "?colour=red")]
+            if list(item[method].get("requestBody", {}).get("content", [])) == ["application/json"]:
+                answers.append(site.send(listener, method.upper(), path, {"colour": "red"}))
+            for answer in answers:
+                if (listener, path, answer.status) != ("admin", "/v1/recipients", 403):
+                    assert "`colour`" in problem(answer, 400)["detail"], (method, path)
+    assert site.state() == before
+
+
+def test_an_import_with_an_unknown_name_stores_nothing(site: Site) -> None:
+    """`preview` belongs to checks."""
+    person = address()
+    answer = site.send("public", "POST", "/v1/import?stream=marketing&preview=true", person,
+                       "text/plain")
+    assert "`preview`" in problem(answer, 400)["detail"]
+    assert site.api.decision(person) == "allow"
+
+
+@pytest.mark.parametrize("listener, query", [("public", "?"), ("admin", "?tenant=demo&")])
+@pytest.mark.parametrize("method, path, fields", [
+    ("POST", "/v1/suppressions", {}), ("PUT", "/v1/preferences", {"topics": {"news": False}})])
+def test_an_opt_out_with_an_unknown_name_is_stored(
+        site: Site, listener: str, query: str, method: str, path: str,
+        fields: dict[str, object]) -> None:
+    """It is then refused only if the name may have meant a topic."""
+    for in_query, in_body, name, status in [
+            ("", {"customer": 4711}, "customer", 200), ("page=2", {}, "page", 200),
+            ("", {"subTopic": "news"}, "subTopic", 400), ("topic=news", {}, "topic", 400)]:
+        person = address()
+        body = {"address": person, "stream": "marketing", **fields, **in_body}
+        answer = site.send(listener, method, path + query + in_query, body)
+        assert (answer.status, answer.header(HEADER)) == (status, name), answer
+        assert status == 200 or f"`{name}`" in answer.json()["detail"]
+        assert site.api.decision(person) == "deny"
+
+
+def test_a_resubscription_with_an_unknown_name_is_refused(site: Site) -> None:
+    """Its opt-outs are stored."""
+    person = address()
+    site.api.suppress(person)
+    answer = put(site.api, person, {"news": True, "offers": False}, preview=True)
+    assert "`preview`" in problem(answer, 400)["detail"]
+    assert [site.api.decision(person, topic=one) for one in ("news", "offers")] == ["deny"] * 2
+
+
+def test_probes_list_unknown_names(site: Site) -> None:
+    """In a bounded header, without their control characters."""
+    odd = site.send("admin", "GET", "/livez?a%0D%0Ab:%20%C3%A4=1")
+    assert (odd.status, odd.header(HEADER)) == (200, "a?b???")
     many = "&".join(f"{number}{'x' * 100}" for number in range(30))
-    listed = site.send("admin", "GET", f"/v1/tenants?{many}").header(HEADER).split(", ")
+    listed = site.send("public", "GET", f"/readyz?{many}").header(HEADER).split(", ")
     assert [len(name) for name in listed] == [40] * 16
 
 

@@ -16,6 +16,7 @@ from conda import from_conda
 from once import built_once
 from tours import Operator, commands
 
+URL = ("--public-url", "https://unsubscribe.example.com")
 UNIT = ROOT / "Deploy" / "systemd" / "quell.service"
 
 
@@ -132,13 +133,13 @@ def test_two_commands_from_the_tarball(packages, tmp_path):
     """`quell init`, and the line that it prints, start a node; no variable is set."""
     program, home = packages[1] / "bin" / "quell", {"HOME": str(tmp_path)}
     made = subprocess.run(
-        [program, "init", "--config", "node/quell.yaml"], cwd=tmp_path, env=home,
+        [program, "init", "--config", "node/quell.yaml", *URL], cwd=tmp_path, env=home,
         capture_output=True, text=True, timeout=DEADLINE, check=False)
     assert made.returncode == 0, made.stderr
     words = made.stdout.rpartition("Start the node: ")[2].split()
     assert words[:3] == ["quell", "serve", "--config"], made.stdout
     again = subprocess.run(
-        [program, "init", "--config", "node/quell.yaml"], cwd=tmp_path, env=home,
+        [program, "init", "--config", "node/quell.yaml", *URL], cwd=tmp_path, env=home,
         capture_output=True, text=True, timeout=DEADLINE, check=False)
     assert again.returncode == 78 and "exists" in again.stderr, "nothing is written over"
     port = free_block()
@@ -166,8 +167,9 @@ def test_the_same_words_on_each_of_three(packages, tmp_path):
     def init(name):
         return subprocess.run(
             [packages[1] / "bin" / "quell", "init", "--config", f"{name}/quell.yaml", "--name",
-             name, "--voters", voters], cwd=tmp_path, env={"HOME": str(tmp_path)},
-            capture_output=True, text=True, timeout=DEADLINE, check=False)
+             name, "--voters", voters, "--insecure-listen", *URL], cwd=tmp_path,
+            env={"HOME": str(tmp_path)}, capture_output=True, text=True, timeout=DEADLINE,
+            check=False)
 
     early = init("n2")
     assert early.returncode == 78 and "copy it from n1" in early.stderr and "n1" in early.stderr
@@ -188,7 +190,7 @@ def test_one_more_for_a_cluster_that_runs(packages, tmp_path, more, holds):
     """`quell init --join` writes what a node, or a cache node, needs beside the cluster key."""
     with Cluster(tmp_path / "dev") as cluster:
         words = [packages[1] / "bin" / "quell", "init", "--config", "quell.yaml", "--name", "n9",
-                 "--join", f"127.0.0.1:{cluster.base + 3}", *more]
+                 "--join", f"127.0.0.1:{cluster.base + 3}", *more, *URL]
 
         def init():
             return subprocess.run(

@@ -87,7 +87,7 @@ def test_what_a_release_wrote_is_there(sample, clock):
                 people = asked["decisions"]
                 found = Api(node).check_many(list(people), asked["stream"], asked["topic"])
                 assert [now["decision"] for now in found] == list(people.values())
-        cluster.finalize()
+        cluster.finalize("--force")  # Keeps the release's own webhook.
         for node in cluster.nodes:
             answers(node, told)
 
@@ -129,7 +129,7 @@ def test_a_start_raises_its_format_and_loses_nothing(sample, clock):
             assert one_click(first, Api(first).token(reader)).status == 200
         eventually(lambda: all(len(list(node.data.glob("*.log"))) >= 2 for node in cluster.nodes),
                    "segments on every node")
-        cluster.finalize()
+        cluster.finalize("--force")
         for reader in readers[10:]:
             assert one_click(first, Api(first).token(reader)).status == 200
         for node in cluster.nodes:
@@ -164,7 +164,8 @@ def test_each_killed_voter_gets_every_acknowledged_opt_out(name, tmp_path, clock
 
     try:
         assert denied_by_each_alone() == [40, 40, 20]
-        for step in (cluster.settle, cluster.finalize):
+        # --force keeps the sample's own webhook.
+        for step in (cluster.settle, lambda: cluster.finalize("--force")):
             start(cluster, clock)
             for node in cluster.nodes:
                 eventually(lambda node=node: denies(node, clicked), f"{node.name} denies all")

@@ -1,5 +1,7 @@
 """The data that formats 4 to 8 added keeps its meaning (Tests/Released/README.md)."""
 
+import re
+import shlex
 import time
 
 import pytest
@@ -49,7 +51,7 @@ def test_reads_survive_finalize_and_old_tags_and_import_ids_work(sample):
     """One test, because the click and the undo change what the reads return."""
     cluster, _, told = sample
     assert_reads(cluster, told)
-    cluster.finalize()
+    cluster.finalize("--force")  # Keeps the release's own webhook.
     assert_reads(cluster, told)
     api, link = Api(cluster.node), told["tagged_link"]
 
@@ -87,11 +89,34 @@ def test_typescript_functions_run_build_and_deploy(sample, fresh):
     cluster, extra, told = sample
     wanted, new = told["typescript"], fresh()
     for name in wanted["folders"]:
+        manifest = extra / name / "function.yaml"
+        if "kind: check" in (text := manifest.read_text()) and "classes:" not in text:
+            assert "classes: is missing" in fn(None, "test", str(extra / name), code=78)
+            manifest.write_text(text + "classes: [marketing, transactional]\n")
         assert "passed" in fn(None, "test", str(extra / name))
         fn(new, "deploy", str(extra / f"{name}.qfn"))
     for node in (*cluster.nodes, new.node):
         eventually(lambda node=node: call(node.http, "GET", wanted["path"]).text == wanted["body"]
                    and decides(node, wanted["checks"]), "both functions run")
+
+
+def test_finalize_waits_for_the_shipped_functions(sample):
+    """The printed commands update them, and the webhook keeps its grant."""
+    cluster, _, told = sample
+    granted = [step for step in told.get("platform_steps", []) if step["what"] == "granted webhook"]
+
+    def outdated():
+        unmet = admin(cluster, cluster.node, "GET", "/v1/doctor").json()["unmet_preconditions"]
+        return [(row["kind"], row["problem"].split()[0]) for row in unmet
+                if row["cause"] == "shipped_outdated"]
+    assert outdated() == ([("warning", "webhook")] if granted else [])
+    done = quell("upgrade", "finalize", "--cluster", cluster.file)
+    assert done.returncode == (64 if granted else 0), done
+    for command in re.findall(r"`quell fn (deploy [^`]+)`", done.stderr):
+        fn(cluster, *shlex.split(command))
+    assert outdated() == []
+    assert_steps(cluster, {"steps": granted})
+    cluster.finalize("--force")  # Keeps the release's own webhook.
 
 
 def assert_steps(cluster, told):

@@ -49,7 +49,7 @@ def test_each_setting_is_returned_audited_and_stored_as_released(fresh):
         route = name.split("/")[0]
         scope = {"stream": "a", "topic": "b"} if route == "labels" else {}
         assert send("POST", route, {"tenant": "shop", **scope, **body}) == body
-        assert send("GET", f"{route}?tenant=shop&stream=a&topic=b") == body
+        assert send("GET", f"{route}?tenant=shop" + "&stream=a&topic=b" * bool(scope)) == body
     cluster.node.stop()
     stored = stored_values(cluster.node)
     cluster.node.run()

@@ -91,7 +91,7 @@ def test_open_admin_port_needs_consent(tmp_path, keys):
 
 
 def test_example_follows_its_base_port(tmp_path, keys):
-    """quell.example.yaml: `base_port` moves every port, and links with them."""
+    """quell.example.yaml: `base_port` moves every port."""
     with served(tmp_path, keys, "--config", ROOT / "quell.example.yaml") as (base, log):
         assert set(listeners(base)) == {0, 1, 2, 3}, log.read_text()
         assert set(listeners(base).values()) == {"127.0.0.1"}

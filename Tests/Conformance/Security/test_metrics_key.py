@@ -1,12 +1,12 @@
-"""`admin_metrics_auth`: the console's port does not show the tenants' names to its visitors."""
+"""The console's port does not show the tenants' names to its visitors."""
 
-import json
+import contextlib
 from collections.abc import Callable
 
+import pytest
+
 from api import Api, problem
-from cluster import Cluster, Node, address, call, eventually, quell, split
-from dark import admin
-from joining import joiner
+from cluster import Cluster, Dialed, Node, address, call, eventually, exchange, split
 
 PROTECTED = {"QUELL_ADMIN_METRICS_AUTH": "true", "QUELL_METRICS_LISTEN": "127.0.0.1"}
 
@@ -35,30 +35,14 @@ def test_only_an_admin_reads_the_metrics(fresh: Callable[..., Cluster]) -> None:
     assert call(node.admin, "GET", "/readyz").status == 200
 
 
-def test_doctor_names_the_nodes_without_the_setting(fresh: Callable[..., Cluster]) -> None:
-    """Only while a key can log in to the console; one node reports its peers."""
-    one = fresh()
-    env = admin(one.node, one.admin_key)
-
-    def notes() -> list[tuple[str, str]]:
-        found = json.loads(quell("doctor", "--json", env=env).stdout)["findings"]
-        return [(row["kind"], row["text"]) for row in found if row["cause"] == "keyless_metrics"]
-
-    def names(nodes: str) -> bool:
-        return [(kind, f" on {nodes} its " in text) for kind, text in notes()] == [("note", True)]
-
-    assert notes() == []
-    key = ("grace", "--tenant", "demo")
-    assert quell("key", "add", *key, "--scopes", "view", env=env).returncode == 0
-    second = joiner(one, "n2", "z2", one.node.entry["peer"])
-    eventually(lambda: names("n1, n2"), "both nodes", every=0.3)
-    protect(second)
-
-    def reported() -> list[bool]:
-        answer = call(one.node.admin, "GET", "/v1/doctor", None,
-                      {"Authorization": f"Bearer {one.admin_key}"})
-        return [row["keyless_metrics"] for row in answer.json()["nodes"]]
-    eventually(lambda: reported() == [True, False], "the profile of n2")
-    assert names("n1")
-    assert quell("key", "rm", *key, env=env).returncode == 0
-    assert notes() == []
+@pytest.mark.parametrize("field", [
+    "X-Forwarded-For", "Forwarded", "Via", "X-Real-IP", "X-Forwarded-Host", "X-Forwarded-Proto"])
+def test_a_forwarded_request_needs_a_key(node: Node, field: str) -> None:
+    """Even if the proxy names a loopback client. The connection's next request is judged anew."""
+    forwarded = {field: "127.0.0.1"}
+    with contextlib.closing(Dialed(*split(node.admin))) as link:
+        refusal = problem(exchange(link, "GET", "/metrics", None, forwarded), 401)
+        assert "metrics_listen" in refusal["detail"]
+        assert exchange(link, "GET", "/metrics").status == 200
+    key = {"Authorization": f"Bearer {node.cluster.admin_key}"}
+    assert call(node.admin, "GET", "/metrics", None, forwarded | key).status == 200

@@ -87,9 +87,10 @@ def test_keys_beyond_the_role(web: Platform) -> None:
         web.refuses(why, f"DELETE /v1/keys?tenant={tenant}&name={name}")
         if tenant != "demo":
             web.refuses(why, f"GET /v1/keys?tenant={tenant}")
-    for value in (None, False, "true"):
-        web.refuses("--tenant-only", "POST /v1/keys", tenant="demo", name="new", scopes=["view"],
-                    tenant_only=value)
+    staff = {"tenant": "demo", "name": "staff", "scopes": ["view"]}
+    web.refuses("--no-tenant-only", "POST /v1/keys", **staff, tenant_only=False)
+    problem(send(web.node, web.key, "POST /v1/keys", **staff, tenant_only="false"), 400)
+    assert send(web.node, web.key, "POST /v1/keys", **staff).json()["tenant_only"] is True
     narrow = verb(web.node, "admin-key", "add", "narrow", *ROLE, "check")
     problem(send(web.node, narrow, "POST /v1/tenants", name="c-2", starter=True), 403)
     assert set(send(web.node, narrow, "POST /v1/tenants", name="c-2").json()) == {"name", "id"}
@@ -108,7 +109,8 @@ def test_adding_restores_and_alters_nothing(web: Platform) -> None:
     """A repeated addition still succeeds."""
     web.run("tenant add c-3")
     for command in 2 * ["stream add login --class transactional --essential",
-                        "stream add bills --class transactional", "topic add due --stream bills"]:
+                        "stream add bills --class transactional --no-essential",
+                        "topic add due --stream bills"]:
         added = json.loads(web.run(f"{command} --tenant c-3 --json"))
         assert added.get("essential", False) == ("--essential" in command)
     web.run("topic set due --stream bills --title Reminders --tenant c-3")
@@ -133,16 +135,15 @@ def test_a_role_is_listed_and_never_changes(web: Platform) -> None:
     [row] = [row for row in listed["admin_keys"] if row["name"] == "web"]
     assert (row["role"], row["scopes"]) == ("platform", ["check", "link", "view", "webhook"])
     eventually(lambda: "web, role platform: check," in web.operator("trail"), "the audit log")
-    for path, role, scopes, status, why in [
-            ("/v1/admin-keys", None, None, 409, "role cannot change"),
-            ("/v1/admin-keys/restricted", "platform", ["consent"], 409, "role cannot change"),
-            ("/v1/admin-keys", "platform", ["consent"], 400, "only full admin keys"),
-            ("/v1/admin-keys", "viewer", None, 400, "only full admin keys"),
-            ("/v1/admin-keys", ["platform"], None, 400, "only full admin keys"),
-            ("/v1/admin-keys", None, ["consent"], 400, "only full admin keys")]:
+    for path, more, status, why in [
+            ("", {}, 409, "role cannot change"),
+            ("/restricted", {"role": "platform", "scopes": ["consent"]}, 409, "role cannot change"),
+            ("", {"role": "platform", "scopes": ["consent"]}, 400, "`role`"),
+            ("", {"role": "viewer"}, 400, "`role`"), ("", {"role": ["platform"]}, 400, "`role`"),
+            ("", {"scopes": ["consent"]}, 400, "`scopes`")]:
         answer = send(
-            web.node, web.cluster.admin_key, f"POST {path}", name="web", role=role,
-            scopes=scopes, public_key=re.findall(row["id"] + ".{48}", listed["roster"])[0],
+            web.node, web.cluster.admin_key, f"POST /v1/admin-keys{path}", name="web",
+            **more, public_key=re.findall(row["id"] + ".{48}", listed["roster"])[0],
             hash=hashlib.sha256(web.key.encode()).hexdigest(), generation=1, signature="0" * 128)
         assert answer.status == status and why in answer.text, answer
 

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from api import Api, problem
+from api import Api, problem, takes_tenant
 from backups import ROOT_KEY, backed_up, restored
 from cluster import DEADLINE, ROOT, Cluster, address, call, eventually, quell
 from dark import admin, alive
@@ -64,12 +64,13 @@ class Tenants:
         self.paths = {
             listener: call(port, "GET", "/v1/openapi.json").json()["paths"]
             for listener, port in (("public", self.node.http), ("admin", self.node.admin))}
-        self.by_scope = {scope: cluster.add_key(scope) for scope in SCOPES}
+        self.by_scope = {scope: cluster.add_key(scope, sees_cluster=True) for scope in SCOPES}
         self.run("tenant", "add", "other")
         for tenant in "demo", "other":
             self.run("addresses", "on", "--tenant", tenant)
         made = self.run(
-            "key", "add", "all", "--tenant", "other", "--scopes", ",".join(SCOPES), "--json")
+            "key", "add", "all", "--tenant", "other", "--scopes", ",".join(SCOPES), "--json",
+            "--no-tenant-only")
         self.other = json.loads(made)["key"]
 
     def run(self, *words):
@@ -296,8 +297,8 @@ def test_another_tenants_key(tenants):
                 assert answer.json()["kept"] == 0
                 assert own.ok("POST", "/v1/undo", body)["kept"] == 1
             elif status == 200:
-                assert answer.body in (b"", b'{"marks":[]}') \
-                    or answer.json().get("history") == [], answer
+                assert answer.body == b"" or answer.json().get("history") == [] or re.fullmatch(
+                    rb'\{"marks":\[\],"recipient":"\w{32}"\}', answer.body), answer
     whole = ask(tenants.node.http, "POST", "/v1/consents", tenants.other,
                 json.dumps({"stream": "*", **consent}), "application/json")
     problem(whole, 400)
@@ -336,7 +337,8 @@ def reached(tenants: Tenants, key: str) -> set[str]:
     for listener, port in (("public", tenants.node.http), ("admin", tenants.node.admin)):
         for method, path, operation in tenants.operations(listener):
             if operation["security"] and {} not in operation["security"]:
-                if ask(port, method, f"{path}?tenant=demo", key).status not in (401, 403):
+                query = "?tenant=demo" * takes_tenant(operation)
+                if ask(port, method, path + query, key).status not in (401, 403):
                     found.add(f"{listener} {method} {path}")
     for command, arguments in COMMANDS.items():
         line = f"{command} {arguments.format(key=key)}".strip()
@@ -349,7 +351,8 @@ def released_kinds(tenants: Tenants) -> dict[str, str]:
     """A key of each scope of release 0.5.0, one with all of them, and the widest deploy key."""
     deploys = tenants.run(
         "key", "add", "wide", "--scopes", "deploy", "--functions", "greet", "--all-tenants")
-    return {**tenants.by_scope, "all": tenants.cluster.add_key(*SCOPES), "deploy": deploys.strip()}
+    widest = tenants.cluster.add_key(*SCOPES, sees_cluster=True)
+    return {**tenants.by_scope, "all": widest, "deploy": deploys.strip()}
 
 
 def test_released_keys_gained_nothing(tenants: Tenants) -> None:

@@ -105,7 +105,8 @@ def test_a_tenant_has_its_own_domains(three):
 
 def test_one_rate_limit_for_all_threads_and_listeners_of_a_node(three):
     """Each node has its own, also a cache node; links and other keys are never limited."""
-    key = new_key(three, "slow", "check,suppress,import,view", "--rate-limit", "12/h")
+    key = new_key(three, "slow", "check,suppress,import,view", "--rate-limit", "12/h",
+                  "--no-tenant-only")
     bearer = {"Authorization": f"Bearer {key}"}
     for node in (three.node, three.caches[0]):
         api, session, reader = Api(node, key), Session(node, key), address()

@@ -12,6 +12,7 @@ from cluster import Cluster, address, call, eventually, quell
 from dark import alive
 from fn import admin, deploy_shipped
 from rekeying import rotate_admin_key, verb
+from scripts import deploy, needs_engine, project
 from site_nodes import add_site_key, site_node, site_port
 
 
@@ -64,7 +65,10 @@ def test_a_key_for_one_tenant_serves_no_other(cluster, node):
     site = site_node(cluster, "e1", add_site_key(cluster, "customer", "demo"))
     assert listed(node)["customer"]["tenants"] == ["demo"]
     assert Api(site).decision(address()) == "allow"
-    problem(Api(site, other).send("GET", f"/v1/check?stream=marketing&address={address()}"), 503)
+    stranger, mail = Api(site, other), {"address": address(), "stream": "marketing"}
+    problem(stranger.send("GET", f"/v1/check?stream=marketing&address={address()}"), 401)
+    problem(stranger.send("POST", "/v1/prepare", mail), 401)
+    problem(stranger.send("POST", "/v1/suppressions", {**mail, "reason": "unsubscribe"}), 503)
     assert one_click(site, Api(node, other).token(address(), topic="*")).status == 503
     site.stop()
 
@@ -94,6 +98,33 @@ def test_a_site_runs_functions_but_verifies_no_webhook(cluster, api):
     assert call(cluster.site.http, "POST", "/f/webhook", json.dumps(event)).status == 503
 
 
+@needs_engine
+def test_a_site_has_only_the_functions_of_its_tenants(cluster, node, tmp_path):
+    verb(node, "tenant", "add", "acme")
+    source = 'export default { fetch() { return new Response("%s"); } };'
+    manifest = ("callers: [{proof: function, tenant: acme}]\n"
+                "capabilities: {stage: [suppress]}\nlimits: {staged_effects: 1}")
+    owned = deploy(cluster, project(tmp_path, "owned", source % "private", manifest))["digest"]
+    shared = deploy(cluster, project(tmp_path, "shared", source % "public"))["digest"]
+    file = add_site_key(cluster, "narrow", "demo")
+    site = site_node(cluster, "e3", file)
+
+    def stored():
+        return {one.stem for one in (site.data / "functions").glob("*.qfn")}
+
+    def status(name):
+        return call(site.http, "GET", f"/f/{name}/").status
+
+    eventually(lambda: status("shared") == 200, "the shared function")
+    assert shared in stored() and owned not in stored() and status("owned") == 503
+    for name, tenant, expected in (("wide", "acme", 200), ("narrow2", "demo", 503)):
+        add_site_key(cluster, name, tenant).replace(file)
+        eventually(lambda expected=expected: status("owned") == expected, f"the key {name}")
+    eventually(lambda: owned not in stored(), "the deletion")
+    assert shared in stored()
+    site.stop()
+
+
 def test_only_an_admin_manages_site_keys(cluster, node):
     for method in ("GET", "POST", "DELETE"):
         answer = admin(cluster, node, method, "/v1/site-keys?name=demo", {"name": "mine"},
@@ -114,7 +145,7 @@ def test_a_site_refuses_what_needs_the_cluster_key(cluster, node, tmp_path, flag
 
 def test_init_configures_a_site(cluster, tmp_path):
     done = quell("init", "--name", "e9", "--join", "n1,n2", "--site-key", cluster.dir / "s1.key",
-                 cwd=tmp_path)
+                 "--public-url", "https://u.example", cwd=tmp_path)
     assert done.returncode == 0, done
     assert "n1:8109" in (tmp_path / "quell.yaml").read_text()
     assert [one.name for one in tmp_path.rglob("*.key")] == ["site.key"]

@@ -1,5 +1,6 @@
 """An upstream node enforces a site's rights, whatever is sent with the site's key file."""
 
+import json
 import os
 import struct
 
@@ -67,6 +68,26 @@ def test_a_site_reads_and_suppresses_a_known_address(site, api):
     assert any(one[1] == NEWS and person in one for one in site.received)
 
 
+def test_a_subscription_for_all_sends_no_record_but_a_site_denies_at_once(cluster, node, key, api):
+    """A fourth connection that asks about a recipient subscribes all connections."""
+    ada = address()
+    *asking, stranger = [SiteConnection(key).link(site_port(node)) for _ in range(5)]
+    person = stranger.person("demo", ada)
+    for one in asking:
+        one.send(lookup(person))
+        one.next(MARKS)
+    assert Api(cluster.site).decision(ada) == "allow"
+    # The gap precedes the acknowledgment of the site's own, later write on each connection.
+    api.suppress(ada, "*", "*", "unsubscribe")
+    Api(cluster.site).suppress(address(), "*", "*", "unsubscribe")
+    assert Api(cluster.site).decision(ada) == "deny"
+    stranger.send(lookup())
+    stranger.next(MARKS)
+    assert not any(person in one for one in stranger.received)
+    for one in (*asking, stranger):
+        one.close()
+
+
 @pytest.mark.slow
 def test_only_the_permitted_sources_and_reasons_are_stored(site):
     def stored(entry):
@@ -104,6 +125,57 @@ def test_a_site_removes_no_suppression_and_writes_nothing_else(site, api):
         assert not site.is_stored(permitted, entry), name
     assert (api.decision(ada), api.decision(bo)) == ("deny", "allow")
     assert site.is_stored(permitted), "the connection stays open"
+
+
+def test_a_site_gives_a_recipient_few_records_in_unknown_scopes(node, site, api):
+    ada = address()
+    person = site.person("demo", ada)
+    invented = [suppress(record_key(person, UNSUBSCRIBE, struct.pack(">II", 77, n + 1)))
+                for n in range(33)]
+    assert not site.is_stored(*invented)
+    assert site.is_stored(*invented[:32])
+    site.send(write(os.urandom(16), invented[32]))
+    assert site.next(70)[16] != 0
+    assert site.is_stored(invented[0]), "an existing record"
+    assert site.is_stored(suppress(record_key(person, UNSUBSCRIBE)))
+    assert api.decision(ada) == "deny"
+
+
+def test_an_expired_pause_reports_no_external_id_as_resubscribed(node, site, api):
+    ada = address()
+    api.ok("POST", "/v1/suppressions",
+           {"address": ada, "stream": "*", "reason": "unsubscribe", "ref": "customer 4711"})
+    person = site.person("demo", ada)
+    assert site.is_stored(suppress(record_key(person, PAUSE), 3, 1_000))
+    reader = Api(node, verb(node, "key", "add", "crm", "--tenant", "demo", "--scopes", "changes"))
+
+    def entries():
+        lines = map(json.loads, reader.send("GET", "/v1/changes").text.splitlines())
+        return {(one["suppressed"], one["ref"]) for one in lines
+                if one.get("person") == person[8:].hex()}
+
+    eventually(lambda: len(entries()) == 2, "both records in the feed")
+    assert entries() == {(True, "customer 4711"), (False, None)}
+
+
+def test_nor_does_an_expired_pause_after_a_consent(node, site, api):
+    ada = address()
+    api.ok("POST", "/v1/suppressions",
+           {"address": ada, "stream": "*", "reason": "unsubscribe", "ref": "customer 4712"})
+    person = site.person("demo", ada)
+    assert site.is_stored(suppress(record_key(person, PAUSE), 3, 4_000_000_000))
+    (pause,) = (mark for mark in api.marks(ada) if mark["reason"] != "unsubscribe")
+    assert api.consent(ada, pause["ids"], "*", "*", pause["reason"]).status == 200
+    reader = Api(node, verb(node, "key", "add", "erp", "--tenant", "demo", "--scopes", "changes"))
+
+    def last_ref():
+        lines = map(json.loads, reader.send("GET", "/v1/changes").text.splitlines())
+        return [one["ref"] for one in lines
+                if one.get("person") == person[8:].hex() and not one["suppressed"]][-1:]
+
+    eventually(lambda: last_ref() == ["customer 4712"], "the consent in the feed")
+    assert site.is_stored(suppress(record_key(person, PAUSE), 3, 1_000))
+    eventually(lambda: last_ref() == [None], "the expired pause in the feed")
 
 
 def test_a_site_removes_no_hard_bounce_through_probation(fresh):

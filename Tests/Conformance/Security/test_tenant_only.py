@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from api import problem
+from api import problem, takes_tenant
 from backups import ROOT_KEY, backed_up, restored
 from cluster import address, call, eventually, quell, raw
 from dark import admin, alive
@@ -43,14 +43,15 @@ def session(node, key):
 def routes(port):
     """Every route of a listener that needs a key."""
     paths = call(port, "GET", "/v1/openapi.json").json()["paths"]
-    return [(method.upper(), path) for path, item in paths.items() for method, one in item.items()
+    return [(method.upper(), path, "?tenant=demo" * takes_tenant(one))
+            for path, item in paths.items() for method, one in item.items()
             if method != "parameters" and one["security"] and {} not in one["security"]]
 
 
 def reached(port, every, headers):
     """The routes that refuse neither the caller nor, on a cache node, everybody."""
-    answers = {(method, path): call(port, method, f"{path}?tenant=demo", headers=headers)
-               for method, path in every}
+    answers = {(method, path): call(port, method, path + query, headers=headers)
+               for method, path, query in every}
     return {route for route, answer in answers.items() if answer.status not in (401, 403)
             and not (answer.status == 503 and route[1] in CLUSTER_STATE)}
 
@@ -80,7 +81,8 @@ def test_every_route_throughout_a_keys_life(fresh, tmp_path):
     cluster = fresh(caches=1)
     node, cache = cluster.node, cluster.caches[0]
     verb(node, "tenant", "add", "other")
-    pairs = [(add_key(node, f"own{n}", scopes), add_key(node, f"staff{n}", scopes, "--tenant-only"))
+    pairs = [(add_key(node, f"own{n}", scopes, "--no-tenant-only"),
+              add_key(node, f"staff{n}", scopes))
              for n, scopes in enumerate(["view", "support,addresses"])]
     walk(node, pairs)
     walk(cache, pairs)
@@ -117,6 +119,8 @@ def test_invalid_requests_create_no_key(node):
     problem(post_key(node, scopes=["view"], tenant_only="true"), 400)
     made = post_key(node, scopes=["view"], tenant_only=False)
     assert made.status == 200 and "tenant_only" not in made.json()
+    for name, more in (("absent", {}), ("null", {"tenant_only": None})):
+        assert post_key(node, name=name, scopes=["view"], **more).json()["tenant_only"] is True
 
 
 def test_the_key_and_the_audit_log_show_the_option(fresh):

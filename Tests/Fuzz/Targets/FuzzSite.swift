@@ -23,13 +23,33 @@ enum FuzzSite {
         SiteKey(name: "tokyo", id: 7, tenants: SiteTenants([tenant]), sealed: [])
     ) { TenantID(raw: $0 == "acme" ? 5 : 6) }
 
+    /// The records that the earlier writes of an input have created.
+    private struct LoggedRecords: RecordSource {
+        let effects: [Effect]
+
+        func renewSnapshot() {}
+        func mayHaveRecord(_ key: MarkKey) -> Bool { true }
+        func recentImport(at key: MarkKey) -> RecentImport { .absent }
+
+        func records(of person: Person) -> RecipientRecords? {
+            var marks: [MarkKey: Mark] = [:]
+            for case .persist(_, let change) in effects {
+                for n in 0..<change.markCount where change.markKey(n).person == person {
+                    marks[change.markKey(n), default: Mark()].merge(change.mark(n))
+                }
+            }
+            let records: [KeyedMark] = marks.map { KeyedMark(key: $0, mark: $1) }
+            return RecipientRecords(records, of: person, nowSeconds: now.wallMillis / 1_000)
+        }
+    }
+
     static func finding(_ bytes: [UInt8]) -> String? {
         var permitted: [CacheMessage] = []
         for part in FuzzPeer.parts(of: bytes) {
             if let notice: PeerNotice = try? PeerNotice(decoding: part.span) {
                 if let finding: String = relay(notice) { return finding }
             } else if let message: CacheMessage = try? CacheMessage(decoding: part.span),
-                case .pass(let passed) = rights.judge(message, function: { _ in "shared" })
+                case .pass(let passed) = rights.judge(message, functions: functions(for: message))
             {
                 permitted.append(passed)
             }
@@ -53,6 +73,25 @@ enum FuzzSite {
         return changes.isEmpty ? nil : store(changes)
     }
 
+    private static let noFunctions: Rollout =
+        Rollout(own: NodeID(raw: 1), voters: FuzzPeer.voters)
+
+    /// The functions of a node that has every version that the message reports on.
+    private static func functions(for message: CacheMessage) -> Rollout {
+        var all: Rollout = noFunctions
+        guard case .rollout(.report(let reports)) = message else { return all }
+        for one in reports {
+            all.artifacts[one.digest] = ArtifactNotice(
+                digest: one.digest,
+                name: one.name,
+                bytes: 1,
+                publishedMillis: 1,
+                state: .ready
+            )
+        }
+        return all
+    }
+
     private static func relay(_ notice: PeerNotice) -> String? {
         let sender: NodeReport = NodeReport(
             node: NodeID(raw: 7 << 32 | 1),
@@ -61,7 +100,14 @@ enum FuzzSite {
             zone: "z",
             isCache: true
         )
-        guard case .pass(let passed) = rights.judge(notice, from: sender, owner: { _ in tenant })
+        guard
+            case .pass(let passed) = rights.judge(
+                notice,
+                from: sender,
+                functions: noFunctions,
+                installed: ["check"],
+                owner: { _ in tenant }
+            )
         else { return nil }
         if case .fleet(let update) = passed, update.report.node != sender.node {
             return "a site reports as another node"
@@ -84,11 +130,20 @@ enum FuzzSite {
         )
         var effects: [Effect] = []
         for case .write(let number, let write, _) in asked {
+            var planner: WritePlanner = WritePlanner(
+                LoggedRecords(effects: effects),
+                nowSeconds: now.wallMillis / 1_000
+            )
+            guard planner.hasRoom(forSite: write.drafts, core: core, isKnown: { _, _ in false })
+            else { continue }
+            let standing: [Standing] =
+                planner.plan(write.drafts, offersUndo: write.offersUndo, core: core).standing
             let request: WriteRequest = WriteRequest(
                 ticket: Ticket(raw: number),
                 drafts: write.drafts,
                 policy: .strict,
                 stamp: write.stamp,
+                standing: standing,
                 actor: write.actor,
                 label: write.label
             )

@@ -17,7 +17,8 @@ from mails import hand
 from provider_lists import ProviderList
 
 from .model import (
-    PEOPLE, PRECEDENCE, REMOVED_BY_PREFERENCES, TRANSACTIONAL, Record, domain_of, opt_out_reason)
+    ESSENTIAL, PEOPLE, PRECEDENCE, REMOVED_BY_PREFERENCES, TRANSACTIONAL, Record, domain_of,
+    opt_out_reason, stored_for_essential)
 from .tenant import FORWARDED, TAG, checkboxes, owner_field
 from .testbed import DAY, VOTERS
 from .wire import Resp, request
@@ -78,13 +79,17 @@ def one_click(tenant, step):
     tenant.model.add(step.who, *step.scope, opt_out_reason(step.stream))
 
 
-@change(1)
-def unsubscribe_mail(tenant, step):
+def send_mail(tenant, step):
     header = tenant.links[step.who, *step.scope]["headers"]["List-Unsubscribe"]
     to = re.search(r"mailto:([^?>]+)", header)[1]
     text = f"From: {step.who}\nTo: {to}\nSubject: unsubscribe\n\nunsubscribe\n"
     node = tenant.testbed.nodes[step.voter]
     eventually(lambda: hand(node, text, to, sender=step.who) == [250], "the mail is accepted")
+
+
+@change(1)
+def unsubscribe_mail(tenant, step):
+    send_mail(tenant, step)
     tenant.model.add(step.who, *step.scope, opt_out_reason(step.stream))
 
 
@@ -467,6 +472,52 @@ def preferences(tenant, step, is_late=False):
 def late_preferences(tenant, step):
     """Saves a form that was built some steps ago."""
     return preferences(tenant, step, is_late=True)
+
+
+# Every way to write to the essential stream. The runner adds them, with that stream in the step.
+
+def essential_api(tenant, step, reason):
+    body = {"address": step.who, "stream": ESSENTIAL, "reason": reason}
+    answer = tenant.send(step.node, tenant.request("POST", "/v1/suppressions", body))
+    assert answer.status == (200 if reason else 422), answer
+    tenant.model.add(step.who, *stored_for_essential(reason))
+
+
+def essential_import(tenant, step, reason):
+    path = f"/v1/import?stream={ESSENTIAL}" + f"&reason={reason}" * bool(reason)
+    answer = tenant.send(step.node, tenant.request("POST", path, step.who, "text/csv"))
+    assert answer.status == (200 if reason else 422), answer
+    tenant.model.add_import(step.who, *stored_for_essential(reason), answer.json()["id"])
+
+
+def essential_opt_out(tenant, step, way):
+    if way == "click":
+        click(tenant, step.edge, step)
+    elif way == "mail":
+        send_mail(tenant, step)
+    elif way == "page":
+        tenant.page(step.node, tenant.link_path(step.who, *step.scope), {"confirm": 1})
+    elif way == "manage_link":
+        body = {"address": step.who, "stream": ESSENTIAL}
+        url = tenant.json(step.voter, "POST", "/v1/preferences/links", body)["url"]
+        tenant.page(step.voter, urlparse(url).path, {"choice": "all"})
+    elif way == "webhook":
+        post_events(tenant, step.node, [left_group(step.who, 9)], f"group.9={ESSENTIAL}")
+    else:
+        assert put_preferences(tenant, step.voter, step.who, ESSENTIAL, {"*": False}) == 422
+    tenant.model.add(step.who, *stored_for_essential("unsubscribe"))
+
+
+ESSENTIAL_WRITES = {"essential_redis": redis} | {
+    f"{write.__name__}_{choice}": lambda tenant, step, write=write, choice=choice:
+        write(tenant, step, choice)
+    for write, choices in (
+        (essential_api, [None, "unsubscribe", "complaint", "manual"]),
+        (essential_import, [None, "unsubscribe", "complaint", "manual"]),
+        (essential_opt_out, ["click", "mail", "page", "manage_link", "webhook", "preferences"]))
+    for choice in choices}
+CHANGES |= ESSENTIAL_WRITES
+WEIGHTS |= dict.fromkeys(ESSENTIAL_WRITES, 0)
 
 
 # Simultaneous writes, each at another node. Their order must not matter.

@@ -30,7 +30,7 @@ def restore(testbed, name, backup):
                 "--recovery-key", cluster.dir / "keys/recovery.key")
     entry["command"] = [
         entry["command"][0], "serve", "--name", name, "--data", entry["data"],
-        "--worker-threads", "1",
+        "--worker-threads", "1", "--public-url", f"http://{entry['http']}",
         "--base-port", entry["http"].partition(":")[2], "--busy-wait-us", "0",
         "--cluster-key", str(keys / "cluster.key")]
     # The first cluster stops the node, which has an admin key of its own.

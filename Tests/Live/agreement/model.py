@@ -11,7 +11,10 @@ from typing import NamedTuple
 
 PEOPLE = ["ada@example.com", "bob@example.com", "cy@example.org"]
 TRANSACTIONAL = "tx"
-TOPICS = {"m": ["news", "offers", "old"], "p": ["deals"], TRANSACTIONAL: ["receipts"]}
+ESSENTIAL = "login"
+TRANSACTIONAL_CLASS = {TRANSACTIONAL, ESSENTIAL}
+TOPICS = {"m": ["news", "offers", "old"], "p": ["deals"], TRANSACTIONAL: ["receipts"],
+          ESSENTIAL: []}
 SOFT_BOUNCE_DAYS = 2
 """Soft bounces on this many days make the suppression permanent."""
 
@@ -35,6 +38,11 @@ def opt_out_reason(stream):
     return "manual" if stream == TRANSACTIONAL else "unsubscribe"
 
 
+def stored_for_essential(reason):
+    """The stream, topic and reason that a write to the essential stream gets; None is no reason."""
+    return ESSENTIAL if reason == "manual" else "*", "*", reason or "unsubscribe"
+
+
 class Record(NamedTuple):
     """A suppression record of an address or a domain."""
 
@@ -49,7 +57,7 @@ class Record(NamedTuple):
 
     def covers(self, stream, topic):
         """Whether it stops a check of this stream and topic, exceptions aside."""
-        if stream == TRANSACTIONAL and self.reason not in STOP_TRANSACTIONAL:
+        if stream in TRANSACTIONAL_CLASS and self.reason not in STOP_TRANSACTIONAL:
             return False
         if "*" in (self.stream, stream):
             return True
@@ -121,7 +129,7 @@ class Model:
     def is_stopped_for_good(self, address, stream, topic):
         """Whether one permanent record of the address already stops all of this marketing mail."""
         parts = [(s, t) for s, t in self.all_scopes()
-                 if stream in ("*", s) and topic in ("*", t) and s != TRANSACTIONAL]
+                 if stream in ("*", s) and topic in ("*", t) and s not in TRANSACTIONAL_CLASS]
         return any(
             not self.expires(record)
             and record.stream in ("*", stream) and record.topic in ("*", topic)

@@ -97,7 +97,7 @@ class Side:
         self.admin("tenants", name=name)
         for stream, topics in TOPICS.items():
             mail_class = "transactional" if stream == "tx" else "marketing"
-            self.admin("streams", name=stream, **{"class": mail_class})
+            self.admin("streams", name=stream, essential=False, **{"class": mail_class})
             for topic in topics:
                 self.admin("topics", stream=stream, name=topic)
         self.api = Api(self.node, self.add_key("check", "suppress", "consent"))
@@ -110,8 +110,8 @@ class Side:
     def admin(self, route, **body):
         headers = {"Authorization": f"Bearer {self.cluster.admin_key}",
                    "Content-Type": "application/json"}
-        answer = call(self.node.admin, "POST", f"/v1/{route}",
-                      json.dumps({"tenant": self.name, **body}), headers)
+        owner = {} if route == "tenants" else {"tenant": self.name}
+        answer = call(self.node.admin, "POST", f"/v1/{route}", json.dumps(owner | body), headers)
         assert answer.status == 200, answer
         return answer.json()
 

@@ -14,8 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 from cluster import DEADLINE, outlast
 
 from . import copies
-from .changes import CHANGES, NEED_ALL_NODES, WEIGHTS, Step
-from .model import PEOPLE
+from .changes import CHANGES, ESSENTIAL_WRITES, NEED_ALL_NODES, WEIGHTS, Step
+from .model import ESSENTIAL, PEOPLE
 from .readers import INTERVALS, READERS
 from .tenant import Refused, Tenant
 from .testbed import VOTERS, Testbed
@@ -164,6 +164,14 @@ class Sequence:
         for name, read in copies.comparisons(self.tenant):
             self.compare(name, read, DEADLINE)
 
+    def write_to_essential(self):
+        """Comes last, as it stops everyone's marketing mail. Consecutive seeds use every way."""
+        names = list(ESSENTIAL_WRITES)
+        for number, who in enumerate(PEOPLE):
+            name = names[(self.seed * len(PEOPLE) + number) % len(names)]
+            self.change(number, change=name, who=who, stream=ESSENTIAL, topic="*")
+        self.read("n1", [name for name, every in INTERVALS.items() if every])
+
     def purge(self):
         """Ends the sequence. Postfix has no API key that would stop working, so it is asked too."""
         tenant = self.tenant
@@ -214,6 +222,7 @@ def play(cluster, seeds, wrong_readers=None):
                 together(Sequence.repair, number)
         copies.start_copies(testbed, first_backup)
         together(Sequence.read_copies)
+        together(Sequence.write_to_essential)
         sequences[0].attempt(Sequence.purge)
         for sequence in sequences[1:]:
             sequence.attempt(Sequence.read, "n3", AFTER_A_PURGE)

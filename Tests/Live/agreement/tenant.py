@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 
 from cluster import BINARY, eventually, quell
 
-from .model import PEOPLE, SOFT_BOUNCE_DAYS, TRANSACTIONAL, Model
+from .model import ESSENTIAL, PEOPLE, SOFT_BOUNCE_DAYS, TRANSACTIONAL, TRANSACTIONAL_CLASS, Model
 from .testbed import CACHES, VOTERS
 from .wire import Http, request
 
@@ -95,8 +95,8 @@ class Tenant:
             self.wait_for_admin(node, "forwarders")
 
     def add_stream(self, stream, node="n1"):
-        kind = "transactional" if stream == TRANSACTIONAL else "marketing"
-        self.admin("streams", node, name=stream, **{"class": kind})
+        kind = "transactional" if stream in TRANSACTIONAL_CLASS else "marketing"
+        self.admin("streams", node, name=stream, essential=stream == ESSENTIAL, **{"class": kind})
 
     def wait_for_admin(self, node, setting):
         """Waits until a setting is on at this node."""
@@ -209,7 +209,8 @@ class Tenant:
             return successful(self.send(node, request(key, *parts), "admin")).json()
 
     def admin(self, route, node="n1", **body):
-        return self.admin_call(node, "POST", f"/v1/{route}", {"tenant": self.name, **body})
+        owner = {} if route == "tenants" else {"tenant": self.name}
+        return self.admin_call(node, "POST", f"/v1/{route}", owner | body)
 
     def delete(self, route, node, **query):
         self.admin_call(node, "DELETE", f"/v1/{route}?{urlencode({'tenant': self.name, **query})}")

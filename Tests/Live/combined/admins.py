@@ -54,7 +54,8 @@ def settings_of(tenant):
     other = f"{tenant}-2"
     return [
         Setting(streams, "offers", "class", ("transactional", "marketing"),
-                lambda kind: post("streams", name="offers", **{"class": kind}), {None}),
+                lambda kind: post("streams", name="offers", essential=False, **{"class": kind}),
+                {None}),
         Setting(streams, "transactional", "essential", (None, True),
                 lambda on: post("essential", stream="transactional", essential=bool(on)), {True}),
         Setting(topics, "news", "deleted", (True, False), topic, {False}),

@@ -62,6 +62,11 @@ class Deployment(Sites):
     def voters(self):
         return self.nodes[:3]
 
+    @property
+    def with_default_witness(self):
+        """The full nodes, except the voter that names a witness file of its own."""
+        return [node for node in self.nodes if node is not self.voters[-1]]
+
     def move(self, index, node):
         """Also gives the node its certificate, region, witness file, clock, disk, name and log."""
         super().move(index, node)
@@ -71,8 +76,10 @@ class Deployment(Sites):
         issued = self.authority.issue(node.name, host, days=(-365, 365))
         settings = {"tls_cert": issued.cert, "tls_key": issued.key, "region": REGIONS[node.name],
                     "max_offline": self.max_offline}
-        if node in self.voters:
-            settings |= {"witness": own / "witness", "witness_required": True}
+        if node is self.voters[-1]:
+            settings["witness"] = own / "witness"
+        elif node in self.with_default_witness:
+            (own / "founding").mkdir()  # as `quell init` does, for the default witness file
         (own / "quell.yaml").write_text(json.dumps(settings, default=str))
         clock = self.clocks[node] = Steps(own)
         disk = self.disks[node] = Fault(built(self.folder), own, 1, "HANG", DATA_FILES, sticky=True)

@@ -164,6 +164,14 @@ def new_disk(sites, node, _):
     yield [node]
 
 
+@fault("with_default_witness", ["process"])
+def lost_witness(sites, node, _):
+    sites.halt(node)
+    (sites.folder / node.name / "founding" / "witness").unlink(missing_ok=True)
+    sites.resume(node)
+    yield [node]
+
+
 # Causes that all nodes share.
 
 @fault(lasts=True)

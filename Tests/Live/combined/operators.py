@@ -69,7 +69,8 @@ class Operator:
                 return
             number, file = next(self.versions), self.sites.folder / "rule.qfn"
             file.write_bytes(self.sites.functions.rule(number, name))
-            self.earlier[name] = self.change_rule(node, name, number, "deploy", file)
+            self.earlier[name] = self.change_rule(
+                node, name, number, "deploy", file, "--no-compare")
 
     def revoke_key(self, node, _):
         name, key = self.spare_keys.pop()

@@ -102,7 +102,9 @@ class Seed:
         began = time.monotonic()
         affected = self.break_and_mend(chosen, chance, random.Random(f"{self.number}/{name}"))
         self.admins.await_hold()
-        commands = self.await_health(may_intervene=bool(lost) or self.admins.may_be_held)
+        # A voter without its witness file needs the others, which another fault may have hit.
+        is_unwitnessed = len(chosen) > 1 and "lost_witness" in dict(chosen)
+        commands = self.await_health(bool(lost) or is_unwitnessed or self.admins.may_be_held)
         while self.lasting:
             next(self.lasting.pop(), None)
         if commands is None:
@@ -169,7 +171,7 @@ class Seed:
     def await_health(self, may_intervene=False):
         """The commands that were needed, or None if the cluster does not become healthy.
 
-        Only a lost disk or a hold may need an operator; otherwise no advice is followed.
+        Without `may_intervene`, no advice is followed.
         """
         began = advised = time.monotonic()
         commands, voters = [], itertools.cycle(self.sites.voters)

@@ -437,7 +437,7 @@ def erase_by_function(_, mail, who):
 
 @entrance(ADDRESSES, "GET /v1/recipients", "key full waits")
 def list_recipients(_, mail, __):
-    return api(mail, "GET", "/v1/recipients?limit=1&allow_stale=true")
+    return api(mail, "GET", "/v1/recipients?limit=1")
 
 
 @entrance(ADDRESSES, "GET /v1/export", "key full waits")

@@ -69,7 +69,7 @@ class Home:
         self.admin("/v1/tenants", name=name)
         self.admin("/v1/addresses", tenant=name, store_addresses=True)
         for stream, kind in (MARKETING, "marketing"), (TRANSACTIONAL, "transactional"):
-            self.admin("/v1/streams", tenant=name, name=stream, **{"class": kind})
+            self.admin("/v1/streams", tenant=name, name=stream, essential=False, **{"class": kind})
             for topic in "news", "offers":
                 self.admin("/v1/topics", tenant=name, stream=stream, name=topic)
         return Mail(name, self.add_key(name)[1])

@@ -17,7 +17,9 @@ export function cannotReplace(place: string): TypeError {
 /** An empty `url` means that the message has no link. */
 export function replacePlaceholder(text: string, url: string): string {
   return text.replace(PLACEHOLDER, (found: string, scheme: string | undefined, at: number) => {
-    if (!url) throw cannotReplace("in a message that is sent without a check");
+    if (!url) {
+      throw cannotReplace("in a message that is sent without a check, or without a `public_url`");
+    }
     const continuesText = !scheme && /[\w/]/.test(text.charAt(at - 1));
     if (continuesText || /\w/.test(text.charAt(at + found.length))) {
       throw cannotReplace("inside another URL or a longer word; it must be the whole link");

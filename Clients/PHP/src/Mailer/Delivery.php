@@ -6,6 +6,7 @@ namespace Quell\Mailer;
 
 use Quell\Answer;
 use Quell\Client;
+use Quell\Refused;
 use Symfony\Component\Mailer\Exception\HttpTransportException;
 use Symfony\Component\Mailer\Exception\TransportExceptionInterface;
 use Symfony\Component\Mailer\SentMessage;
@@ -175,6 +176,10 @@ final class Delivery
         }
         $this->plan->refuseUncheckedRecipients(fn (): bool => $this->isMarketing);
         $groups = $this->groups(array_filter($answers, $this->admit(...)));
+        $urls = array_column(array_merge(...$groups), 'url');
+        if ($this->plan->copies->needsLink && in_array(null, $urls, true)) {
+            throw new Refused('cannot replace QUELL_UNSUBSCRIBE_URL: the node has no `public_url`');
+        }
         if (count($groups) > 1) {
             $this->plan->copies->bufferAttachments();
         }

@@ -13,7 +13,7 @@ from . import batches, providers
 from .copies import add_headers, narrow, show_only_own, without_instructions
 from .deciding import BATCH_RECIPIENTS, PAUSE_SECONDS, Decider
 from .failures import (
-    RETRY_SECONDS, NotSent, describe, is_anymail, is_silenced, is_throttled, logger,
+    RETRY_SECONDS, NotSent, RequestRefused, describe, is_anymail, is_silenced, is_throttled, logger,
     may_have_arrived, retry_after)
 from .options import Options
 from .placeholders import insert_link
@@ -181,6 +181,9 @@ class Mailing:
             return made
         # The first request for the stream's class may have had no answer.
         state.recipients.refuse_unchecked(state.choice, lambda _: bool(headers_to_add(link)))
+        if state.choice.needs_link and not all(one.link.url for one in group):
+            raise RequestRefused(
+                Failure("cannot replace QUELL_UNSUBSCRIBE_URL: the node has no `public_url`", 422))
         headers = self._headers(group[0])
         self._address(made, state, [one.address for one in group], headers)
         if is_batch:
@@ -240,7 +243,8 @@ class Mailing:
             if one.address in deferred:
                 state.status[one.address] = "unsent"
             elif is_sent and one.address not in refused:
-                state.status[one.address] = "sent" if one.prepared.url else "unchecked"
+                is_checked = state.choice.question and not one.prepared.is_unchecked
+                state.status[one.address] = "sent" if is_checked else "unchecked"
             else:  # Anymail returns 0 if a receiver of its `pre_send` signal cancels the message.
                 is_final = state.has_native_errors or self._transport.is_anymail
                 state.status[one.address] = "refused" if is_final else "unsent"

@@ -88,7 +88,9 @@ def find_target(message: Any, options: Options, origin: Origin) -> Tuple[Optiona
     if origin.callback:
         return "callback", origin.callback
     for rule in parse_rules(tuple(options["rules"])):
-        if rule.matches(message):
+        # DEFAULT_FROM_EMAIL may also send the newsletter, which makes no reset marketing mail.
+        is_guess = rule.kind != "header" and rule.target.partition("/")[0] == "marketing"
+        if rule.matches(message) and not (is_guess and package in ACCOUNT_MODULES):
             return rule.condition, rule.target
     if package in ACCOUNT_MODULES or is_certain(origin.module, options["transactional_modules"]):
         return by_module

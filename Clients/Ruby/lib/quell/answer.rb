@@ -41,7 +41,10 @@ module Quell
     def outage? = unknown? && !@rejected
 
     # These values go into a message unchanged, so a line break in one would add a header.
+    # Transactional mail gets no link from a node without `public_url`.
     def lacks_link?
+      return false if url.nil? && stream_class == "transactional"
+
       allowed? && !(headers.key?("List-Unsubscribe") &&
         [url, stream_class, *return_path, *headers.flatten].all?(LINE))
     end

@@ -6,6 +6,7 @@ stay out: one of those is missing only if the operator has removed it with `null
 {{- define "quell.addedValues" -}}
 image: {digest: ""}
 voters: {removed: [], stopWaitSeconds: 600, readyDelaySeconds: 35}
+bootstrapInUpgrade: false
 settingsUnrelated: false
 forwarders: {}
 sites: {enabled: false, serviceType: LoadBalancer, serviceAnnotations: {}}

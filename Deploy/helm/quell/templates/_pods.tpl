@@ -65,7 +65,7 @@ done
 {{- end }}
 
 {{/* The pod of a node. Takes the root, the values of its role, and that role's own configuration
-keys, key files, readiness path, mounts and volumes. */}}
+keys, key files, mounts and volumes. */}}
 {{- define "quell.node" -}}
 {{- $values := .root.Values -}}
 {{- $config := dict "listen" "0.0.0.0" "metrics_listen" "0.0.0.0" "cluster_key" "/run/quell/keys/cluster.key" -}}
@@ -91,14 +91,15 @@ keys, key files, readiness path, mounts and volumes. */}}
 {{- range $layer := list .config $values.config }}{{ range $key, $value := $layer }}{{ $_ := set $config $key $value }}{{ end }}{{ end -}}
 {{- /* Cache nodes and a sole voter have no majority to protect. They wait only for queued function
 calls, which the node itself limits to two minutes. */ -}}
-{{- $stopWait := min 125 (int $values.voters.stopWaitSeconds) }}{{ $readyDelay := 0 -}}
+{{- $stopWait := min 125 (int $values.voters.stopWaitSeconds) -}}
 {{- if and (not .config.storage_mode) (gt (int $values.voters.count) 1) -}}
-  {{- $stopWait = int $values.voters.stopWaitSeconds }}{{ $readyDelay = int $values.voters.readyDelaySeconds -}}
+  {{- $stopWait = int $values.voters.stopWaitSeconds -}}
 {{- end -}}
 {{ include "quell.pod" .root }}
-{{- /* A node needs up to 10 seconds after SIGTERM. One that fails a probe gets no time to wait. */}}
+{{- /* After SIGTERM, a node needs up to 10 seconds, and two minutes more for queued function calls.
+One that fails a probe gets no time to wait. */}}
 {{- $grace := add $values.preStopSeconds 20 }}
-terminationGracePeriodSeconds: {{ add $grace $stopWait }}
+terminationGracePeriodSeconds: {{ add $grace $stopWait 120 }}
 {{- with .role.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -137,10 +138,11 @@ containers:
       failureThreshold: {{ eq (get $config "damaged_data_action") "wait" | ternary 864000 1800 }}
       terminationGracePeriodSeconds: {{ $grace }}
     readinessProbe:
-      httpGet: {path: {{ .ready | quote }}, port: metrics}
-      {{- /* Not minReadySeconds: an update of `Parallel` pods does not wait for that. */}}
-      {{- with $readyDelay }}
-      initialDelaySeconds: {{ . }}
+      {{- if .config.storage_mode }}
+      httpGet: {path: /readyz, port: metrics}
+      {{- else }}
+      exec: {command: [bash, -c, {{ include "quell.voterProbe" .root | quote }}]}
+      timeoutSeconds: 6
       {{- end }}
       periodSeconds: 2
       failureThreshold: 2
@@ -150,8 +152,7 @@ containers:
       timeoutSeconds: 5
       failureThreshold: 6
       terminationGracePeriodSeconds: {{ $grace }}
-    {{- /* quell-optouts also lists terminating pods. After SIGUSR1 the node fails its health checks
-    but keeps serving. */}}
+    {{- /* After SIGUSR1 the node keeps serving while the Services drop its pod. */}}
     lifecycle:
       preStop:
         {{- $drain := printf "kill -USR1 1; sleep %d" (int $values.preStopSeconds) }}

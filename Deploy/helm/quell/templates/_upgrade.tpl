@@ -23,6 +23,12 @@
 {{- end -}}
 {{- end }}
 
+{{/* Empty unless voters with empty volumes may create a new cluster. */}}
+{{- define "quell.bootstraps" -}}
+{{- $isWanted := .Release.IsInstall | ternary .Values.bootstrap .Values.bootstrapInUpgrade -}}
+{{- if and $isWanted (not .Values.restore) }}true{{ end -}}
+{{- end }}
+
 {{/* A quantity as a number, because Kubernetes stores 2048Mi as 2Gi. */}}
 {{- define "quell.bytes" -}}
 {{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}

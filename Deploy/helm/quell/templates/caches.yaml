@@ -19,7 +19,7 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      {{- include "quell.node" (dict "root" . "role" .Values.caches "config" $config "keys" (list "cluster.key") "ready" "/readyz" "mounts" list "volumes" $volumes) | nindent 6 }}
+      {{- include "quell.node" (dict "root" . "role" .Values.caches "config" $config "keys" (list "cluster.key") "mounts" list "volumes" $volumes) | nindent 6 }}
 {{- if .Values.caches.autoscale }}
 {{- if gt (int .Values.caches.minReplicas) (int .Values.caches.maxReplicas) }}
 {{- fail "caches.minReplicas must not exceed caches.maxReplicas" }}

@@ -10,7 +10,7 @@ spec:
     matchLabels: {{- include "quell.nodes" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 8103, protocol: TCP}, {port: 8103, protocol: UDP}]
+    - ports: [{port: 8103, protocol: TCP}, {port: 8103, protocol: UDP}, {port: 8107, protocol: TCP}]
       from:
         - podSelector:
             matchLabels: {{- include "quell.nodes" . | nindent 14 }}

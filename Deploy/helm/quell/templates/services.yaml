@@ -26,7 +26,7 @@ spec:
     - {name: http, port: 8100}
     - {name: resp, port: 8102}
 ---
-# For unsubscribe links: a voter stores opt-outs even while it may not return `allow`.
+# For unsubscribe links: the ready voters. Without a majority, those that store opt-outs are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,10 +41,21 @@ spec:
   # Keeps the clients' addresses, by which Quell limits invalid requests.
   externalTrafficPolicy: Local
   {{- end }}
-  publishNotReadyAddresses: true
   selector: {{- include "quell.voters" . | nindent 4 }}
   ports:
     - {name: http, port: {{ .Values.tls.enabled | ternary 443 80 }}, targetPort: http}
+---
+# The addresses of the ready voters, for the voters' readiness probes.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-ready
+  labels: {{- include "quell.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  selector: {{- include "quell.voters" . | nindent 4 }}
+  ports:
+    - {name: health, port: 8107}
 ---
 # The voters' DNS names. They become ready only after they have found each other.
 apiVersion: v1

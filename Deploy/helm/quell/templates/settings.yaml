@@ -60,7 +60,7 @@ spec:
 {{- end }}
 
 {{- /* A missing publicUrl and a long release name are reported first. */}}
-{{- if and (include "quell.name" .) .Values.publicUrl .Release.IsInstall .Values.bootstrap (not .Values.restore) (not .Values.settings) }}
+{{- if and (include "quell.name" .) .Values.publicUrl .Release.IsInstall (include "quell.bootstraps" .) (not .Values.settings) }}
 {{- fail "set settings.tenants: a new cluster becomes ready only once it has a tenant" }}
 {{- end }}
 {{- if and .Values.settings (not .Values.restore) }}

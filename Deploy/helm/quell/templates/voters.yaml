@@ -8,7 +8,7 @@
 {{- if gt $count 1 }}
   {{- $_ := set $config "join" (include "quell.voterAddresses" (dict "root" . "before" "" "after" ":8103")) }}
 {{- end }}
-{{- if and .Values.bootstrap (not .Values.restore) }}
+{{- if include "quell.bootstraps" . }}
   {{- $names := list }}
   {{- range until $count }}{{ $names = append $names (printf "%s-%d" $name .) }}{{ end }}
   {{- $config = merge $config (dict "bootstrap" true "voters" $names) }}
@@ -44,7 +44,7 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      {{- include "quell.node" (dict "root" . "role" .Values.voters "config" $config "keys" $keys "ready" (eq $count 1 | ternary "/readyz" "/readyz?for=voter") "mounts" $mounts "volumes" $volumes) | nindent 6 }}
+      {{- include "quell.node" (dict "root" . "role" .Values.voters "config" $config "keys" $keys "mounts" $mounts "volumes" $volumes) | nindent 6 }}
       {{- if .Values.restore }}
       initContainers:
         - name: restore

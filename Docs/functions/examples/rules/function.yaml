@@ -1,6 +1,7 @@
-name: check
+name: addresses
 version: 1.0.0
 kind: check
+classes: [marketing]
 sees: [address, names]
 smoke:
   - request: fixtures/role.http

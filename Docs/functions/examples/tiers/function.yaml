@@ -1,6 +1,7 @@
 name: tiers
 version: 1.0.0
 kind: check
+classes: [marketing, transactional]
 sees: [address]
 tables:
   - name: blocked

@@ -5,18 +5,13 @@ import type { Context, Env, Html, Link, PageState } from "quell";
 import logo from "./logo.svg";
 import style from "./style.css";
 
-// A result ignores the second click of a double click, which could press Undo.
-const CLICK_DELAY =
-  "@keyframes wait { from, to { pointer-events: none } } body { animation: wait .7s }";
-
 // `html` escapes every value, so a topic's title stays text. `html.raw` is for your own files.
-function frame(
-  link: Link, isResult: boolean, title: string, content: Html, status = 200): Response {
+function frame(link: Link, title: string, content: Html, status = 200): Response {
   return new Response(html`<!doctype html>
 <html lang="en">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title}</title>
-<style>${html.raw(style)}${isResult && CLICK_DELAY}</style><!--delay-after-link-->
+<style>${html.raw(style)}</style>
 <header><img src="${logo}" alt="" width="48" height="48"><bdi>${link.tenant}</bdi></header>
 <main><h1>${title}</h1>${content}</main>`, { status });
 }
@@ -70,7 +65,7 @@ function result(link: Link, form: FormData): Html {
 export default {
   async fetch(request: Request, _env: Env, { link }: Context): Promise<Response> {
     const page = (title: string, content: Html, status?: number): Response =>
-      frame(link, request.method === "POST", title, content, status);
+      frame(link, title, content, status);
     switch (link.outcome) {
       case "bad-token":
         return page("This link is not valid", notice("Try a newer message."), 404);

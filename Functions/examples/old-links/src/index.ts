@@ -8,9 +8,9 @@ const utf8 = (text = ""): Uint8Array => new TextEncoder().encode(text);
 async function recipient(url: URL, env: Env): Promise<string | null> {
   // A `+` that the link does not encode arrives as a space.
   const address = url.searchParams.get("e")?.replaceAll(" ", "+");
-  const digits = url.searchParams.get("s")?.match(/[0-9a-f]{2}/gi);
+  const digits = url.searchParams.get("s")?.match(/[0-9a-f]{64}/i)?.[0];
   if (!address || !digits) return null;
-  const signature = Uint8Array.from(digits, (pair) => parseInt(pair, 16));
+  const signature = Uint8Array.fromHex(digits);
   const key = await crypto.subtle.importKey(
     "raw", utf8(env.OLD_LINK_KEY), { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
   return await crypto.subtle.verify("HMAC", key, signature, utf8(address)) ? address : null;

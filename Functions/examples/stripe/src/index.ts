@@ -21,7 +21,7 @@ async function isGenuine(request: Request, env: Env, now: number): Promise<boole
     "raw", utf8(env.STRIPE_WEBHOOK_SECRET), { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
   // While a secret is being replaced, there is one signature for each secret.
   for (const field of fields.filter((one) => /^v1=[0-9a-f]{64}$/.test(one)).slice(0, 4)) {
-    const signature = Uint8Array.from(field.slice(3).match(/../g) ?? [], (d) => parseInt(d, 16));
+    const signature = Uint8Array.fromHex(field.slice(3));
     if (await crypto.subtle.verify("HMAC", key, signature, signed)) return true;
   }
   return false;

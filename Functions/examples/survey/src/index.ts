@@ -5,11 +5,7 @@ import type { Context, Env, Html, Link } from "quell";
 
 const REASONS = ["Too many messages", "Not relevant", "I never signed up", "Other"];
 
-// A result ignores the second click of a double click, which could press Undo.
-const CLICK_DELAY =
-  "@keyframes wait { from, to { pointer-events: none } } body { animation: wait .7s }";
-
-function frame(isResult: boolean, title: string, content: Html, status = 200): Response {
+function page(title: string, content: Html, status = 200): Response {
   return new Response(html`<!doctype html>
 <html lang="en">
 <meta name="viewport" content="width=device-width, initial-scale=1">
@@ -20,7 +16,6 @@ function frame(isResult: boolean, title: string, content: Html, status = 200): R
   main { max-width: 32rem; margin: 4vh auto; padding: 0 1rem; }
   label, button { display: block; margin: .75rem 0; }
   input, button { font: inherit; padding: .5rem 1rem; }
-  ${isResult && CLICK_DELAY}
 </style>
 <main>
 <h1>${title}</h1>
@@ -54,8 +49,6 @@ ${link.outcome === "confirmed" && html`<form method="post">
 
 export default {
   async fetch(request: Request, _env: Env, { link }: Context): Promise<Response> {
-    const page = (title: string, content: Html, status?: number): Response =>
-      frame(request.method === "POST", title, content, status);
     switch (link.outcome) {
       case "bad-token":
         return page("This link is not valid", html`<p>Use the link in a newer message.</p>`, 404);

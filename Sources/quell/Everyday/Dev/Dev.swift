@@ -172,7 +172,7 @@ struct DevStop: ParsableCommand {
         for node in file.processes {
             guard let pid = Spawn.owner(of: node.directory) else { continue }
             running += 1
-            let isClean = Spawn.stop(owner: pid, of: node.directory, seconds: 10)
+            let isClean = Spawn.stop(owner: pid, of: node.directory)
             print("\(node.name) (pid \(pid)) \(isClean ? "stopped" : "did not end and was killed")")
         }
         if running == 0 { print("nothing was running in \(dir)") }

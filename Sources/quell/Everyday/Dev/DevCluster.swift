@@ -202,6 +202,9 @@ struct DevCluster {
             if let value, !(isCache && flag == "--storage-mode") { command += [flag, value] }
         }
         func port(_ offset: Int) -> String { "127.0.0.1:\(base + offset)" }
+        if !command.contains("--public-url") {
+            command += ["--public-url", (file.caFile == nil ? "http://" : "https://") + port(0)]
+        }
         return ClusterFile.Node(
             name: name,
             pid: 0,
@@ -271,7 +274,14 @@ struct DevCluster {
         let admin = try QuellClient(address: file.url(node.admin), key: file.adminKey)
         try insist { _ = try admin.addTenant("demo") }
         for name in ["marketing", "transactional"] {
-            try insist { _ = try admin.addStream(tenant: "demo", name: name, streamClass: name) }
+            try insist {
+                _ = try admin.addStream(
+                    tenant: "demo",
+                    name: name,
+                    streamClass: name,
+                    isEssential: false
+                )
+            }
         }
         for (stream, topic) in DevCluster.topics {
             try insist { _ = try admin.addTopic(tenant: "demo", stream: stream, name: topic) }
@@ -412,7 +422,7 @@ struct DevCluster {
     private func stop() {
         for node in file.processes {
             guard let pid = Spawn.owner(of: node.directory) else { continue }
-            _ = Spawn.stop(owner: pid, of: node.directory, seconds: 10)
+            _ = Spawn.stop(owner: pid, of: node.directory)
         }
         for pid in pids where Spawn.ended(pid) == nil { kill(pid, SIGKILL) }
     }

@@ -59,10 +59,11 @@ enum Spawn {
     /// Ends the owner of a data directory: SIGTERM, also if it is stopped, then SIGKILL.
     ///
     /// - Returns: false when it had to be killed.
-    static func stop(owner pid: Int32, of directory: String, seconds: Int) -> Bool {
+    static func stop(owner pid: Int32, of directory: String) -> Bool {
         kill(pid, SIGTERM)
         kill(pid, SIGCONT)
-        for _ in Polling(for: .seconds(seconds), every: .milliseconds(50)) {
+        // As in the systemd unit: two minutes for queued function calls, and the checkpoint.
+        for _ in Polling(for: .seconds(135), every: .milliseconds(50)) {
             if owner(of: directory) == nil { return true }
             _ = ended(pid)
         }

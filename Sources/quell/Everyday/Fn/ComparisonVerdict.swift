@@ -1,9 +1,9 @@
-// Decides whether `quell fn deploy --compare` promotes a version. It reads no clock and calls no
-// node.
+// Decides whether a version passes the comparison of `quell fn deploy`. It reads no clock and calls
+// no node.
 //
 // Doing more needs a fixture. Doing less, or changing over a fifth of the outcomes, needs
-// `--accept`. Without a difference, the version still needs evidence: enough calls, one case in
-// which the function did its job, and a last report from every node.
+// `--accept`. With `--compare` or `--min-calls`, the version also needs evidence: enough calls, one
+// case in which the function did its job, and a last report from every node.
 
 import ArgumentParser
 import Client
@@ -35,10 +35,13 @@ struct ComparisonVerdict {
 
     /// The time after which a node that sends no counts makes the result inconclusive.
     private static let silenceLimit: Duration = .seconds(5)
+    /// Without required evidence, fewer changes do not exceed a fifth: the sample may be tiny.
+    private static let leastChangesCount: Int64 = 5
 
     private let inspection: Inspection
     private let accepted: Set<String>
-    private let minCalls: Int64
+    /// Nil if the version needs no evidence.
+    private let minCalls: Int64?
     private let guardsTables: Bool
     private(set) var counts: ShadowCounts = ShadowCounts()
     /// The time since the end of the comparison; negative before it.
@@ -48,8 +51,8 @@ struct ComparisonVerdict {
     init(
         _ inspection: Inspection,
         acceptance: Acceptance?,
-        minCalls: Int64,
-        guardsTables: Bool = false
+        minCalls: Int64?,
+        guardsTables: Bool = true
     ) {
         self.guardsTables = guardsTables
         self.inspection = inspection
@@ -104,18 +107,19 @@ struct ComparisonVerdict {
                 "it crashes or returns a 5xx status where the active version succeeds"
             )
         }
-        if let since = silentSince.values.min(),
+        if minCalls != nil, let since = silentSince.values.min(),
             isLast || overtime - since >= ComparisonVerdict.silenceLimit
         {
             return .noComparison(from: silentSince.keys.sorted())
         }
+        let excused: [String] = ["stopped", "unreachable"] + (minCalls == nil ? ["lost"] : [])
         let unheard: [String] = counts.names { node in
             let isFresh: Bool = node.state == "reporting" && node.reportAge ?? overtime < overtime
-            return !isFresh && !["stopped", "unreachable"].contains(node.state)
+            return !isFresh && !excused.contains(node.state)
         }
         guard overtime >= .zero, unheard.isEmpty || isLast else { return nil }
         let (refused, objections): (Set<String>, [String]) = refusals
-        let lacksNodes: Bool = !unheard.isEmpty && !accepted.contains("nodes")
+        let lacksNodes: Bool = minCalls != nil && !unheard.isEmpty && !accepted.contains("nodes")
         let lack: String =
             "these nodes did not report to the end, and may have seen a difference: "
             + unheard.joined(separator: ", ")
@@ -163,7 +167,9 @@ struct ComparisonVerdict {
         }
         // One outcome can differ in two ways.
         let changed: Int64 = min(counts.changed, limited.total)
-        if changed * 5 > counts.outcomes {
+        if changed * 5 > counts.outcomes,
+            minCalls != nil || changed >= ComparisonVerdict.leastChangesCount
+        {
             refused += limited
             objections.append(
                 "it changes \(changed) of \(counts.outcomes) outcomes (\(list(limited))), which is "
@@ -177,7 +183,7 @@ struct ComparisonVerdict {
         return (Set(refused.map(\.kind)), objections)
     }
 
-    /// What `--guard-tables` refuses.
+    /// What new tables may not do without `--accept` or `--no-guard-tables`.
     private var tableExcesses: [StoppedMessages.Excess] {
         StoppedMessages(counts).excesses.filter { excess in
             excess.differences.contains { permission(for: $0) == .tables }
@@ -193,13 +199,7 @@ struct ComparisonVerdict {
         guard inspection.isRule else { return [] }
         let stopped: StoppedMessages = StoppedMessages(counts)
         var lines: [String] = [stopped.words]
-        for excess in tableExcesses where !guardsTables {
-            lines.append(
-                "warning: with its new tables, the version \(excess.words); --guard-tables would "
-                    + "refuse it"
-            )
-        }
-        if inspection.changesOnlyTables, let warning = stopped.capWarning {
+        if inspection.changesOnlyTables, guardsTables, let warning = stopped.capWarning {
             lines.append("warning: " + warning)
         }
         return lines
@@ -211,7 +211,7 @@ struct ComparisonVerdict {
     }
 
     private var missingEvidence: [String] {
-        guard inspection.hasBaseline, !inspection.changesOnlyTables else { return [] }
+        guard let minCalls, inspection.hasBaseline, !inspection.changesOnlyTables else { return [] }
         var missing: [String] = []
         if evidence < minCalls {
             let noun: String = inspection.canSuppress ? "calls with a suppression" : "calls"
@@ -240,7 +240,7 @@ struct ComparisonVerdict {
         if errors > evidence {
             reasons.append(
                 "the active version failed on \(Terminal.count(errors, "call")), where there was "
-                    + "nothing to compare: in an emergency, run `quell fn deploy` without --compare"
+                    + "nothing to compare: in an emergency, deploy with --no-compare"
             )
         }
         var result: RolloutResult = RolloutResult(outcome, reasons.joined(separator: ". Also, "))
@@ -264,7 +264,7 @@ extension RolloutResult {
 }
 
 extension ShadowCounts {
-    /// The totals, as `fn deploy --compare` and `fn status` print them.
+    /// The totals, as `fn deploy` and `fn status` print them.
     var summary: String {
         let kinds: [String] = differences.map { "\($0.kind): \($0.count)" }
         return "compared \(Terminal.count(calls, "call")) and skipped \(skipped); \(changed) of "

@@ -15,7 +15,6 @@ struct DeployPreview {
     var isShadow: Bool = false
     let isShipped: Bool
     let isForced: Bool
-    var keepsGrant: Bool = false
 
     /// Prints the effects, and throws if the deploy needs `--force`.
     func report(_ doors: Endpoints, isDryRun: Bool) throws(Failure) {
@@ -39,7 +38,7 @@ struct DeployPreview {
             let role: String = other.isActive ? "" : "the canary or shadow "
             note("note: this replaces \(role)\(words(for: other))")
         }
-        for row in plan.unmet where !keepsGrant || row.cause != "grant_inactive" {
+        for row in plan.unmet {
             note("\(row.kind): \(Finding(row).text)")
         }
         if let refusal = plan.refusal, !isShadow, !isForced { throw Failure(.usage, refusal) }

@@ -54,6 +54,27 @@ struct FnFolder: ParsableArguments {
     }
 }
 
+/// The flag of the commands that run fixtures.
+struct Strictness: ParsableArguments {
+    @Flag(
+        name: .customLong("strict"),
+        inversion: .prefixedNo,
+        help: "Fail if a node would discard a suppression, ignore an argument or refuse a status."
+    )
+    var isStrict: Bool = true
+
+    /// The reports, of which those with a warning have failed unless `--no-strict` was passed.
+    func applied(to reports: [FixtureReport]) -> [FixtureReport] {
+        guard isStrict else { return reports }
+        return reports.map { report in
+            var judged: FixtureReport = report
+            judged.problem =
+                report.problem ?? report.warnings.first.map { "\($0) (--no-strict permits this)" }
+            return judged
+        }
+    }
+}
+
 /// A function as the toolchain left it.
 struct BuiltFunction {
     let project: FunctionProject
@@ -93,7 +114,7 @@ struct BuiltFunction {
         seconds = ProcessInfo.processInfo.systemUptime - started
     }
 
-    /// For the commands that upload nothing, and so still succeed.
+    /// For `fn build` and `fn test --no-strict`, which still succeed.
     fileprivate func warnOfManifest() {
         guard let problem = project.manifestProblem(for: wasm) else { return }
         note("warning: nodes will refuse this version: \(problem)")
@@ -132,7 +153,9 @@ struct BuiltFunction {
         _ deployerKey: [UInt8]?,
         message: String? = nil,
         tenant: String? = nil,
-        name: String? = nil
+        name: String? = nil,
+        variables: [String] = [],
+        reports: [FixtureReport]
     ) throws(Failure) -> PackedFunction {
         do throws(NodeFailure) {
             let packed = try project.packed(
@@ -140,6 +163,8 @@ struct BuiltFunction {
                 message: message,
                 tenant: tenant,
                 name: name,
+                variables: variables,
+                reports: reports,
                 deployerKey: deployerKey
             )
             if project.entry == nil { FaultNames.keep(names, of: packed.digest) }
@@ -213,10 +238,12 @@ struct FnBegin: ParsableCommand {
         let kinds = ["check", "preferences", "unsubscribe"]
         let model = like ?? (kinds.contains(name) ? name : nil)
         let scripts = try scriptFiles()
-        let files =
+        var files =
             try scripts ?? model.map { model throws(Failure) in
                 try FunctionKitSources.find().shipped(model, as: name)
             } ?? FnTemplates.http(name)
+        // A request's body may be signed, so Git must not convert its line ends.
+        files.append((".gitattributes", "fixtures/** -text\n"))
         for (path, text) in files { try write("\(name)/\(path)", text) }
         let (kit, lack) = FnBegin.kit()
         if json {
@@ -276,8 +303,11 @@ struct FnBuild: ParsableCommand {
         let built = try BuiltFunction(try folder.project())
         built.warnOfManifest()
         // Only the engine finds a syntax error in a file that esbuild has not seen.
-        if built.project.entry != nil { _ = try built.tried(withTests: false) }
-        let packed = try built.packed(nil)
+        // A module is built also on a machine without the engine.
+        let reports: [FixtureReport] =
+            built.project.entry != nil
+            ? try built.tried(withTests: false) : (try? built.tried(withTests: false)) ?? []
+        let packed = try built.packed(nil, reports: reports)
         let name = built.project.name
         let path = "\(built.project.folder)/.build/\(name).qfn"
         try Files.replace(path, packed.bytes, mode: 0o644)
@@ -313,16 +343,15 @@ struct FnTest: ParsableCommand {
             """
     )
     @OptionGroup var folder: FnFolder
-    @Flag(name: .long, help: "Fail if a node would discard a suppression or ignore an argument.")
-    var strict: Bool = false
+    @OptionGroup var strictness: Strictness
 
     func run() throws {
         let built = try BuiltFunction(try folder.project())
-        built.warnOfManifest()
-        var reports = try built.tried()
-        for (at, report) in reports.enumerated() where strict {
-            reports[at].problem = report.problem ?? report.warnings.first
+        if strictness.isStrict, let problem = built.project.manifestProblem(for: built.wasm) {
+            throw Failure(.no, "nodes would refuse this version: \(problem)")
         }
+        built.warnOfManifest()
+        let reports: [FixtureReport] = strictness.applied(to: try built.tried())
         if folder.json {
             let rows = reports.map { report in
                 JSONValue(members: [

@@ -1,5 +1,5 @@
-// `quell fn deploy --compare`: inspects both versions, runs the new one as a shadow on all nodes,
-// and promotes or ends it. ComparisonVerdict.swift decides which.
+// The comparison of `quell fn deploy`: inspects both versions, and runs the new one as a shadow on
+// all nodes if there is traffic. ComparisonVerdict.swift decides what follows.
 //
 // Nothing that a shadow does takes effect. SIGINT and SIGTERM end it; after SIGKILL it stays, and
 // is never promoted.
@@ -7,32 +7,37 @@
 import Client
 import CommandSupport
 import FunctionProjects
-import Glibc
-import Synchronization
 
-/// One rollout that compares outcomes.
+/// One comparison of an uploaded version with the active one.
 struct ShadowComparison {
-    private static let isInterrupted: Atomic<Bool> = Atomic(false)
+    /// How it has ended.
+    struct Ending {
+        var result: RolloutResult
+        /// The generation that an activation must follow.
+        let generation: Int64
+        /// The comparison's shadow still runs.
+        var hasShadow: Bool = false
+    }
+
+    /// The calls after which an active version is taken to have traffic.
+    private static let trafficCallsCount: Int64 = 100
+    /// The shadow's time without --compare.
+    private static let usualSeconds: Int = 5
+    /// The wait for the last reports where none is required: a few of their rounds.
+    private static let optionalReportWait: Duration = .seconds(3)
 
     let watch: RolloutWatch
+    /// The state of the cluster before the upload.
+    let listing: FunctionListing
 
     private var packed: PackedFunction { watch.packed }
     private var doors: Endpoints { watch.deployer.doors }
+    private var requiresEvidence: Bool { watch.options.comparedCallsCount != nil }
+    var activation: ActivationRow? { listing.activations.first { $0.name == packed.name } }
 
-    /// Throws before the upload for a version that could not be compared, or not be promoted.
-    func requirePromotable() throws(Failure) {
-        guard !packed.isForwarder else {
-            throw Failure(.usage, "a forwarder cannot run as a shadow; deploy it without --compare")
-        }
-        let hasGrant: Bool = try watch.activation()?.granted != nil
-        guard hasGrant == watch.keepsGrant else {
-            let problem: String =
-                hasGrant
-                ? "has a grant, which the new version would lose; an admin must pass --keep-grant"
-                : "has no grant to keep; omit --keep-grant"
-            throw Failure(.usage, "\(packed.name) \(problem)")
-        }
-        guard hasGrant else { return }
+    /// Throws if the function has a grant that the key could not move.
+    func requireAdminForGrant() throws(Failure) {
+        guard let granted = activation?.granted, granted != packed.digest else { return }
         // Only an admin may list grants, so a deploy key fails now and not after the comparison.
         do {
             _ = try doors.call { client throws(ClientError) in
@@ -40,19 +45,17 @@ struct ShadowComparison {
             }
         } catch {
             guard error.code == .notPermitted else { throw error }
-            throw Failure(.notPermitted, "--keep-grant needs an admin key")
+            throw Failure(.notPermitted, "\(packed.name) has a grant, so an admin has to deploy it")
         }
     }
 
-    func run(percent: Int, for duration: Duration) throws(Failure) {
-        guard try watch.upload() else { return }
-        let inspection: Inspection = try doors.call { client throws(ClientError) in
-            try client.inspectFunction(packed.name, digest: packed.digest)
-        }
+    /// Nil if the version needs no comparison.
+    func run(percent: Int) throws(Failure) -> Ending? {
+        guard let inspection = try inspect() else { return nil }
         var verdict: ComparisonVerdict = ComparisonVerdict(
             inspection,
             acceptance: watch.options.accept,
-            minCalls: watch.options.minCalls ?? 5,
+            minCalls: watch.options.comparedCallsCount,
             guardsTables: watch.options.guardTables
         )
         if let pair = watch.options.accept?.pair, pair != inspection.pair {
@@ -61,46 +64,96 @@ struct ShadowComparison {
         for reason in inspection.skipped { note("note: not compared: \(reason)") }
         var printed: Set<String> = []
         printNews(of: verdict, &printed)
-        guard inspection.hasBaseline else { return try activateFirst(inspection, verdict) }
-        if let result = verdict.result(isLast: false) { return try watch.refuse(result) }
+        var inspected: ComparisonVerdict = verdict
+        // A shadow that was started by hand may have found a difference already.
+        let isTried: Bool = activation?.trial?.digest == packed.digest && !requiresEvidence
+        inspected.observe((isTried ? activation?.comparison : nil) ?? .init(), overtime: .zero)
+        if isTried { printNews(of: inspected, &printed) }
+        var ending: Ending
+        if let result = inspected.result(isLast: true), !needsShadow(inspection, after: result) {
+            ending = Ending(result: result, generation: inspection.generation)
+        } else if let result = verdict.result(isLast: false) {
+            ending = Ending(result: result, generation: inspection.generation)
+        } else {
+            ending = try shadow(percent, after: inspection.generation, &verdict, &printed)
+        }
+        if ending.result.outcome == .unhealthy, ending.result.acceptance == nil {
+            ending.result.reason += " (--no-compare skips the comparison)"
+        } else if ending.result.outcome == .promoted, !inspection.hasBaseline {
+            ending.result.reason =
+                packed.isHTTP
+                ? "no version was active, so none was compared"
+                : "it is the tenant's first page, so only its fixtures and forms were compared"
+        }
+        return ending
+    }
 
-        ShadowComparison.catchInterruptions()
+    private func inspect() throws(Failure) -> Inspection? {
+        let isFirst: Bool = activation?.digest == nil
+        guard !watch.options.noCompare, !packed.isForwarder, activation?.digest != packed.digest,
+            requiresEvidence || !(isFirst && packed.isHTTP)
+        else { return nil }
+        var inspection: Inspection
+        do {
+            inspection = try doors.call { client throws(ClientError) in
+                try client.inspectFunction(packed.name, digest: packed.digest)
+            }
+        } catch {
+            guard error.code == .usage else { throw error }
+            throw Failure(.usage, "\(error.description) (--no-compare skips the comparison)")
+        }
+        if requiresEvidence { return inspection }
+        // A first version is deployed in order to do more than the built-in function.
+        if isFirst { inspection.differences.removeAll { $0.direction == "more" } }
+        return packed.isHTTP && !inspection.canSuppress ? nil : inspection
+    }
+
+    private func needsShadow(_ inspection: Inspection, after inspected: RolloutResult) -> Bool {
+        guard inspection.hasBaseline else { return false }
+        if requiresEvidence { return true }
+        // The shadow would end a running canary, for a version that is refused anyway.
+        guard let active = activation?.digest,
+            inspected.outcome == .promoted || activation?.trial == nil
+        else { return false }
+        let figures: [ResponseRow] = listing.figures.filter { $0.text("digest") == active }
+        return figures.reduce(0) { $0 &+ $1.number("calls") } >= ShadowComparison.trafficCallsCount
+    }
+
+    private func shadow(
+        _ percent: Int,
+        after generation: Int64,
+        _ verdict: inout ComparisonVerdict,
+        _ printed: inout Set<String>
+    ) throws(Failure) -> Ending {
+        RolloutWatch.catchInterruptions()
         let started: ActivatedFunction = try doors.call { client throws(ClientError) in
             try client.tryFunction(packed.name, .shadow, percent: percent, digest: packed.digest)
         }
-        guard started.generation == inspection.generation + 1 else {
-            return try watch.conclude(started.generation, .overtaken)
+        guard started.generation == generation + 1 else {
+            return Ending(result: .overtaken, generation: started.generation, hasShadow: true)
         }
+        let (time, usual): (String?, Int) = (watch.options.compare, ShadowComparison.usualSeconds)
         note(
             "comparing version \(packed.digest.prefix(12)) of \(packed.name) as a shadow "
-                + "(\(percent)%) for \(watch.options.compare ?? "")"
+                + "(\(percent)%) for \(time ?? "\(usual)s")"
         )
         var failedCount: Int64 = 0
         let result: RolloutResult = watch.follow(
             started.generation,
-            for: duration,
-            isInterrupted: { ShadowComparison.isInterrupted.load(ordering: .relaxed) },
-            judge: { poll in
-                guard let counts = poll.row.comparison else {
-                    return .noComparison(from: [poll.node])
-                }
-                verdict.observe(counts, overtime: poll.overtime)
-                failedCount = max(failedCount, poll.results.number("failed"))
-                printNews(of: verdict, &printed)
-                return verdict.result(isLast: poll.isLast)
-            }
-        )
+            for: (time == nil ? nil : watch.options.duration) ?? .seconds(usual),
+            reportWait: requiresEvidence
+                ? RolloutWatch.reportWait : ShadowComparison.optionalReportWait
+        ) { poll in
+            guard let counts = poll.row.comparison else { return .noComparison(from: [poll.node]) }
+            verdict.observe(counts, overtime: poll.overtime)
+            failedCount = max(failedCount, poll.results.number("failed"))
+            printNews(of: verdict, &printed)
+            return verdict.result(isLast: poll.isLast)
+        }
         if result.outcome != .promoted { note(verdict.counts.summary) }
         for line in verdict.remarks { note(line) }
-        if failedCount > 0, verdict.counts.skipped > 0 {
-            note(
-                "warning: \(Terminal.count(failedCount, "call")) of the new version failed. "
-                    + "Timeouts, and calls that a circuit breaker then blocks, count as skipped "
-                    + "and were not compared"
-            )
-        }
         if result.outcome == .unhealthy || failedCount > 0 { printFailures() }
-        try watch.conclude(started.generation, result)
+        return Ending(result: result, generation: started.generation, hasShadow: true)
     }
 
     /// Names each place at which the shadow failed, but not the request, because CI logs show it.
@@ -114,29 +167,6 @@ struct ShadowComparison {
         for fault in faults { FnLogs.explainTimeout(fault) }
     }
 
-    /// Activates a version that can have no shadow, unless its inspection has found a difference.
-    private func activateFirst(_ inspection: Inspection, _ found: ComparisonVerdict) throws(Failure)
-    {
-        var verdict: ComparisonVerdict = found
-        verdict.observe(ShadowCounts(), overtime: .zero)
-        if let result = verdict.result(isLast: true), result.outcome != .promoted {
-            return try watch.refuse(result)
-        }
-        let done: Deployment = try watch.deployer.change { client throws(ClientError) in
-            try client.activateFunction(
-                packed.name,
-                digest: packed.digest,
-                watch.guarded(inspection.generation)
-            )
-        }
-        // Of these functions, only a page can belong to a tenant.
-        let reason: String =
-            packed.name.contains("/")
-            ? "it is the tenant's first page, so only its fixtures and forms were compared"
-            : "no version was active, so none was compared"
-        watch.report(done, RolloutResult(.promoted, reason))
-    }
-
     /// Prints each finding, one example of each kind in traffic, and the absent nodes, once each.
     private func printNews(of verdict: ComparisonVerdict, _ printed: inout Set<String>) {
         for difference in verdict.differences {
@@ -146,7 +176,7 @@ struct ShadowComparison {
             let permission: ComparisonVerdict.Permission? = verdict.permission(for: difference)
             var label: String = permission.map { "permitted (\($0.rawValue))" } ?? "difference"
             if permission == .tables, watch.options.guardTables {
-                label = "difference (--guard-tables judges the total at the end)"
+                label = "changed by the tables (only the total is judged)"
             }
             note("\(label): \(difference.words)")
         }
@@ -157,16 +187,6 @@ struct ShadowComparison {
             case "stopped", "unreachable":
                 Terminal.noteOnce("note: not waiting for \(node.name), which is \(node.state)")
             default: break
-            }
-        }
-    }
-
-    /// The first signal ends the shadow; if it is repeated, it ends the command at once.
-    private static func catchInterruptions() {
-        for number in [SIGINT, SIGTERM] {
-            signal(number) { received in
-                ShadowComparison.isInterrupted.store(true, ordering: .relaxed)
-                signal(received, SIG_DFL)
             }
         }
     }

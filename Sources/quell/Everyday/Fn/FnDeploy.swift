@@ -1,7 +1,7 @@
 // `quell fn publish|deploy|rollback`: a version onto every node, and the one before back.
 //
-//     deploy   build ─► fixtures ─► sign ─► publish ─► all live nodes ready ─► activate
-//                                                         └─► ask every loop of every node
+//     deploy   build ─► fixtures ─► sign ─► publish ─► all live nodes ready ─► compare
+//              ─► activate ─► ask every loop of every node
 //
 // Nothing is activated that some live node has refused; the version that serves goes on.
 
@@ -50,6 +50,18 @@ struct DeployOptions: ParsableArguments {
     }
 }
 
+/// The values of a function's variables in one cluster.
+struct VariableOptions: ParsableArguments {
+    @Option(
+        name: .customLong("var"),
+        help: ArgumentHelp(
+            "Value of a variable that function.yaml declares; repeat the flag for each.",
+            valueName: "NAME=VALUE"
+        )
+    )
+    var values: [String] = []
+}
+
 /// What is said of a version.
 struct VersionNote: ParsableArguments {
     @Option(
@@ -60,11 +72,12 @@ struct VersionNote: ParsableArguments {
     var message: String?
     @Option(
         name: .long,
-        help: "Tenant that owns the function, which is then named TENANT/NAME. (default: all)"
+        help: "Tenant that owns the function, which is then named TENANT/NAME; * means all."
     )
     var tenant: String?
     @Option(name: .long, help: "Name of the function in the cluster. (default: from function.yaml)")
     var name: String?
+    @OptionGroup var variables: VariableOptions
 }
 
 /// What a deploy has come to.
@@ -169,20 +182,9 @@ struct Deployer {
     func deploy(
         _ packed: PackedFunction,
         _ trial: (kind: FunctionTrial, percent: Int)? = nil,
-        region: String? = nil,
         options: ActivationOptions = ActivationOptions()
     ) throws(Failure) -> Deployment {
         let published: PublishedFunction = try upload(packed)
-        if let trial, let region {
-            return try change { client throws(ClientError) in
-                try client.startCanary(
-                    published.name,
-                    percent: trial.percent,
-                    digest: published.digest,
-                    region: region
-                )
-            }
-        }
         if let trial {
             return try change { client throws(ClientError) in
                 try client.tryFunction(
@@ -338,9 +340,11 @@ struct FnPublish: ParsableCommand {
     @OptionGroup var folder: FnFolder
     @OptionGroup var options: DeployOptions
     @OptionGroup var note: VersionNote
+    @OptionGroup var strictness: Strictness
 
     func run() throws {
-        let packed = try folder.packed(options, note)
+        let packed = try folder.packed(options, note, strictness)
+        try packed.requireTenantChoice(note.tenant, on: options.target)
         let done = try options.target.adminDoors().call { client throws(ClientError) in
             try client.publishFunction(packed.bytes)
         }
@@ -368,26 +372,27 @@ struct FnDeploy: ParsableCommand {
             `quell fn shadow`. The first version of a function has nothing to run beside, so \
             deploy it without these flags, unless it is a rule, `preferences` or `unsubscribe`.
 
-            With --compare, the command runs the version as a shadow on all nodes, compares what \
-            both versions store and decide, and then promotes or ends it. Stopping more mail needs \
-            a fixture that shows it. Stopping less, or changing over a fifth of the suppressions \
-            or decisions, needs --accept. A change of a rule's tables alone may stop less; add \
-            --guard-tables to limit how much. Exit code 1: a difference has not passed. 75: calls \
-            or reports were missing.
+            A rule, a page or an http function that can suppress is first compared with the active \
+            version: on both versions' fixtures, forms, manifests and table sizes, and for 5 \
+            seconds as a shadow if the active version has served 100 calls. Stopping more mail \
+            needs a fixture that shows it. Stopping less, or changing over a fifth of the \
+            suppressions or decisions, needs --accept. A change of a rule's tables alone may stop \
+            somewhat less. Exit code 1: the version was refused. 75: --compare or --min-calls \
+            lacked calls or reports.
 
-            With --watch, the command runs a canary (10% unless --canary is given), and then \
+            With --watch, the command next runs a canary (10% unless --canary is given), and \
             promotes or ends it. Exit code 1: the canary was unhealthy. 75: it had too few calls, \
             or a node did not report.
 
             EXAMPLE
               quell fn deploy greet --json
               quell fn deploy greet --compare 5m
-              quell fn deploy block-list --compare 5m --guard-tables
-              quell fn deploy greet/.build/greet.qfn
+              quell fn deploy block-list --accept deny_to_allow@60521aa17d05
+              quell fn deploy greet/.build/greet.qfn --var BRAND=Example
               quell fn deploy greet --canary 10 --message "Shorter page"
               quell fn deploy greet --watch 5m --region eu
               quell fn deploy --shipped webhook
-              quell fn deploy --shipped cap --name cap
+              quell fn deploy --shipped cap
             """
     )
     @Argument(help: "Directory that contains function.yaml, or a .qfn file.")
@@ -401,6 +406,7 @@ struct FnDeploy: ParsableCommand {
     var json: Bool = false
     @OptionGroup var options: DeployOptions
     @OptionGroup var note: VersionNote
+    @OptionGroup var strictness: Strictness
     @Option(name: .long, help: "Deploy as a canary that serves this percentage of the traffic.")
     var canary: Int?
     @Option(
@@ -422,10 +428,15 @@ struct FnDeploy: ParsableCommand {
     @OptionGroup var grant: GrantOption
 
     private var isCanary: Bool { canary != nil || rollout.watch != nil }
+    /// The command only starts a shadow.
+    private var isShadow: Bool { shadow != nil && rollout.compare == nil }
 
     func validate() throws {
         guard (folder == nil) != (shipped == nil) else {
             throw ValidationError("name either a directory or --shipped NAME")
+        }
+        if shipped != nil, !note.variables.values.isEmpty {
+            throw ValidationError("a shipped function has no variables")
         }
         if let shipped, !PackedFunction.shippedNames.contains(shipped) {
             let names: String = PackedFunction.shippedNames.joined(separator: " or ")
@@ -436,12 +447,15 @@ struct FnDeploy: ParsableCommand {
         }
         if canary != nil, shadow != nil { throw ValidationError("use --canary or --shadow") }
         if isCanary, shadow != nil { throw ValidationError("use --watch or --shadow") }
+        if isShadow, rollout.accept != nil || rollout.minCalls != nil {
+            throw ValidationError("with --shadow, --accept and --min-calls need --compare")
+        }
         if rollout.region != nil, !isCanary {
             throw ValidationError("--region needs --canary or --watch")
         }
-        if grant.keepGrant, rollout.compare == nil, isCanary || shadow != nil {
+        if grant.keepGrant != nil, isCanary || isShadow {
             throw ValidationError(
-                "only the active version can have a grant; pass --keep-grant to `quell fn promote`"
+                "only the active version can have a grant; `quell fn promote` moves it"
             )
         }
         for percent in [canary, shadow].compactMap({ $0 }) where !(1...100).contains(percent) {
@@ -451,7 +465,6 @@ struct FnDeploy: ParsableCommand {
 
     func run() throws {
         let doors = try options.target.adminDoors()
-        let compares: Bool = rollout.compare != nil
         let packed: PackedFunction =
             if let shipped {
                 try .shipped(
@@ -462,44 +475,86 @@ struct FnDeploy: ParsableCommand {
                     deployerKey: try options.key()
                 )
             } else {
-                try FnFolder.parse(["--", folder ?? ""]).packed(options, note)
+                try FnFolder.parse(["--", folder ?? ""]).packed(options, note, strictness)
             }
+        try packed.requireTenantChoice(note.tenant, on: options.target)
+        if shipped != nil, note.name == nil { try packed.requireNoCapNamedCheck(doors) }
         let watch: RolloutWatch = RolloutWatch(
             deployer: Deployer(doors),
             packed: packed,
             options: rollout,
             requiresSecrets: !force,
-            keepsGrant: grant.keepGrant,
             isJSON: json
         )
         if rollout.watch != nil { try watch.refuseGranted() }
-        if compares { try ShadowComparison(watch: watch).requirePromotable() }
+        if rollout.comparedCallsCount != nil, packed.isForwarder {
+            throw Failure(.usage, "a forwarder cannot run as a shadow; deploy it without --compare")
+        }
         try DeployPreview(
             packed: packed,
-            isTrial: isCanary || shadow != nil || compares,
-            isShadow: shadow != nil && !compares,
+            isTrial: isCanary || shadow != nil || rollout.compare != nil,
+            isShadow: isShadow,
             isShipped: shipped != nil,
-            isForced: force,
-            keepsGrant: grant.keepGrant
+            isForced: force
         ).report(doors, isDryRun: dryRun)
         guard !dryRun else {
             let effect: String =
                 "This will upload and deploy the version \(packed.digest.prefix(12))."
             return DryRun.report(effect, isJSON: json)
         }
-        if let duration = rollout.duration {
-            guard compares else { return try watch.runCanary(percent: canary ?? 10, for: duration) }
-            return try ShadowComparison(watch: watch).run(percent: shadow ?? 100, for: duration)
+        guard let shadow, isShadow else { return try compareAndDeploy(watch) }
+        try watch.deployer.deploy(packed, (kind: .shadow, percent: shadow)).report(isJSON: json)
+    }
+
+    /// Uploads the version; if it passes the comparison, activates it or starts its canary.
+    private func compareAndDeploy(_ rolloutWatch: RolloutWatch) throws(Failure) {
+        var watch: RolloutWatch = rolloutWatch
+        let (packed, deployer): (PackedFunction, Deployer) = (watch.packed, watch.deployer)
+        let comparison: ShadowComparison = ShadowComparison(
+            watch: watch,
+            listing: try watch.listing()
+        )
+        if !isCanary { try comparison.requireAdminForGrant() }
+        let granted: String? = comparison.activation?.granted
+        watch.keepsGrant = grant.choice(mustMove: granted != nil && granted != packed.digest)
+        _ = try deployer.upload(packed)
+        let isActive: Bool = comparison.activation?.digest == packed.digest
+        let ending: ShadowComparison.Ending? = try comparison.run(percent: shadow ?? 100)
+        if let ending {
+            let hasPassed: Bool = ending.result.outcome == .promoted
+            if ending.hasShadow, !hasPassed || !isCanary {
+                return try watch.conclude(ending.generation, ending.result)
+            }
+            guard hasPassed else { return try watch.refuse(ending.result) }
+            if ending.hasShadow {
+                _ = try watch.end(ending.generation, because: "the version passed")
+            }
         }
-        let trial =
-            canary.map { (kind: FunctionTrial.canary, percent: $0) }
-            ?? shadow.map { (kind: FunctionTrial.shadow, percent: $0) }
-        try Deployer(doors).deploy(
-            packed,
-            trial,
-            region: rollout.region,
-            options: ActivationOptions(requiresSecrets: !force, keepsGrant: grant.keepGrant)
-        ).report(isJSON: json)
+        if rollout.watch != nil, let duration = rollout.duration, !isActive {
+            return try watch.runCanary(percent: canary ?? 10, for: duration)
+        }
+        let options: ActivationOptions = watch.guarded(ending?.generation)
+        let done: Deployment = try deployer.change { client throws(ClientError) in
+            if let canary, rollout.watch == nil {
+                return try client.startCanary(
+                    packed.name,
+                    percent: canary,
+                    digest: packed.digest,
+                    region: rollout.region
+                )
+            }
+            // The voters refuse to activate a running shadow that has stopped less mail.
+            if ending?.result.permitsLoss == true,
+                comparison.activation?.trial?.digest == packed.digest
+            {
+                return try client.promoteFunction(packed.name, isForced: true, options)
+            }
+            return try client.activateFunction(packed.name, digest: packed.digest, options)
+        }
+        guard rollout.watch != nil || rollout.comparedCallsCount != nil else {
+            return done.report(isJSON: json)
+        }
+        watch.report(done, ending?.result ?? RolloutResult(.promoted, "it was already active"))
     }
 }
 
@@ -509,7 +564,10 @@ struct FnRollback: ParsableCommand {
         abstract: "Reactivate the previous version, or stop a canary or shadow.",
         discussion: """
             A rollback compiles nothing. A second rollback goes one version further back; it does \
-            not undo the first.
+            not undo the first. If the last upload never became active, as after a comparison \
+            refused it, the command needs --to. A deploy that fails before its upload leaves no \
+            such trace, so never roll back because a deploy failed. To deactivate the first \
+            version of a rule, use `quell fn rm`.
 
             EXAMPLE
               quell fn rollback greet
@@ -528,10 +586,12 @@ struct FnRollback: ParsableCommand {
 
     func run() throws {
         try change.run { client throws(ClientError) in
+            let row: ActivationRow? = try client.functions().activations.first { $0.name == name }
+            let mustMove: Bool = row?.granted != nil && (to != nil || row?.trial == nil)
             let done: ActivatedFunction = try client.rollBackFunction(
                 name,
                 to: to,
-                ActivationOptions(keepsGrant: grant.keepGrant)
+                ActivationOptions(keepsGrant: grant.choice(mustMove: mustMove))
             )
             guard let digest = done.digest else { return done }
             // The rollback has happened, so a failure here must not be reported as its own.
@@ -625,29 +685,37 @@ struct FnBan: ParsableCommand {
 }
 
 extension FnFolder {
-    /// What a folder becomes, or a file that was built before: that one is neither built nor tried
-    /// again, and signed only if nobody has.
+    /// What a folder becomes, or a file that was built before: that one is not built again, and
+    /// is signed only if it has no signature.
     fileprivate func packed(
         _ options: DeployOptions,
-        _ note: VersionNote
+        _ note: VersionNote,
+        _ strictness: Strictness
     ) throws(Failure) -> PackedFunction {
         guard folder.hasSuffix(".qfn") else {
             let key = try options.key()
-            return try BuiltFunction(try project()).proved(
+            let built: BuiltFunction = try BuiltFunction(try project())
+            return try built.proved(
                 key,
                 message: note.message,
                 tenant: note.tenant,
-                name: note.name
+                name: note.name,
+                variables: note.variables.values,
+                reports: strictness.applied(to: try built.tried())
             )
         }
         var packed: PackedFunction
         do throws(NodeFailure) {
             packed = try PackedFunction(prebuilt: folder)
-            packed.tryFullBatch(path: folder)
+            for report in strictness.applied(to: packed.tried(path: folder)) {
+                guard let problem = report.problem else { continue }
+                throw .configuration("\(folder): \(report.name): \(problem); nothing was deployed")
+            }
             let built = packed.digest
             if let name = note.name { try packed.rename(to: name) }
             if let tenant = note.tenant { try packed.assign(to: tenant) }
             if let message = note.message { try packed.say(message) }
+            try packed.set(variables: note.variables.values)
             if packed.digest != built { FaultNames.keep(from: built, of: packed.digest) }
         } catch { throw Failure(.configuration, error.description) }
         guard !packed.isSigned else { return packed }
@@ -666,11 +734,10 @@ extension BuiltFunction {
         message: String? = nil,
         tenant: String? = nil,
         name: String? = nil,
-        reports: [FixtureReport]? = nil
+        variables: [String],
+        reports: [FixtureReport]
     ) throws(Failure) -> PackedFunction {
-        let all: [FixtureReport]
-        if let reports { all = reports } else { all = try tried() }
-        for report in all {
+        for report in reports {
             guard let problem = problem(report) else { continue }
             throw Failure(
                 .configuration,
@@ -679,6 +746,13 @@ extension BuiltFunction {
         }
         // The exit code is that of a node's refusal.
         if let problem = project.manifestProblem(for: wasm) { throw Failure(.usage, problem) }
-        return try packed(deployerKey, message: message, tenant: tenant, name: name)
+        return try packed(
+            deployerKey,
+            message: message,
+            tenant: tenant,
+            name: name,
+            variables: variables,
+            reports: reports
+        )
     }
 }

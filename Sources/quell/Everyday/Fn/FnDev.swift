@@ -17,7 +17,8 @@ struct FnDev: ParsableCommand {
         commandName: "dev",
         abstract: "Build, test and deploy a function each time you save a file.",
         discussion: """
-            Use this with a local cluster. If the build or a fixture fails, the active version \
+            The command uses the cluster of `quell dev` in this directory, unless --cluster or \
+            --context names another. If the build or a fixture fails, the active version \
             keeps serving. The command prints the function's log lines and failed calls on \
             standard error. With the nodes of `quell dev`, it adds each exception's message, \
             except for a rule that sees addresses. Press Ctrl-C to exit; the last deployed version \
@@ -34,8 +35,16 @@ struct FnDev: ParsableCommand {
     var rounds = 0
     @Option(name: .long, help: "Name of the function in the cluster. (default: from function.yaml)")
     var name: String?
+    @Option(name: .long, help: "Tenant that owns the function; * means all.")
+    var tenant: String?
+    @OptionGroup var variables: VariableOptions
 
     func run() throws {
+        var options: DeployOptions = options
+        if try options.target.selectLocalCluster(), options.deployerKey == nil {
+            // QUELL_DEPLOYER_KEY belongs to the cluster that the other variables name.
+            options.deployerKey = ".quell/dev/keys/deployer.key"
+        }
         let doors = try options.target.adminDoors()
         let key = try options.key()
         var seen: [String] = []
@@ -49,7 +58,14 @@ struct FnDev: ParsableCommand {
                 let built = try BuiltFunction(try folder.project())
                 let reports = try built.tried()
                 if !folder.json { built.report(reports) }
-                let packed = try built.proved(key, name: name, reports: reports)
+                let packed = try built.proved(
+                    key,
+                    tenant: tenant,
+                    name: name,
+                    variables: variables.values,
+                    reports: reports
+                )
+                try packed.requireTenantChoice(tenant, on: options.target)
                 if !hasDeployed {
                     try DeployPreview(
                         packed: packed,

@@ -6,8 +6,17 @@ import CommandSupport
 
 /// The flag of the commands that change the active version.
 struct GrantOption: ParsableArguments {
-    @Flag(name: .long, help: "Move the function's grant to this version; needs an admin key.")
-    var keepGrant: Bool = false
+    @Flag(
+        name: .long,
+        inversion: .prefixedNo,
+        help: "Move the function's grant, if it has one, to this version. (default: --keep-grant)"
+    )
+    var keepGrant: Bool?
+
+    /// The request's `keep_grant`, which is explicit if the function's grant has to move.
+    ///
+    /// During a rolling upgrade, a node of the previous release moves it only on request.
+    func choice(mustMove: Bool) -> Bool? { keepGrant ?? (mustMove ? true : nil) }
 }
 
 struct FnGrant: ParsableCommand {
@@ -22,8 +31,8 @@ struct FnGrant: ParsableCommand {
             commandName: "add",
             abstract: "Let the active version name any tenant, in requests with one credential.",
             discussion: """
-                A function has one grant, which this command replaces. Repeat it after each \
-                deploy without --keep-grant; until then, requests with the credential get 503.
+                A function has one grant, which this command replaces. An admin's deploy, \
+                promotion or rollback moves the grant to the version that becomes active.
 
                 EXAMPLE
                   quell fn grant add webhook --tenant platform --secret-name SNS_TOPIC

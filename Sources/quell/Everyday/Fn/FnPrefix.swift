@@ -52,16 +52,18 @@ struct FnPrefix: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
-            abstract: "Remove a URL prefix; routes under it return 404 immediately.",
+            abstract: "Remove a URL prefix that no active version uses.",
             discussion: "EXAMPLE\n  quell fn prefix rm /pages"
         )
         @Argument(help: "URL prefix, such as /pages.")
         var prefix: String
+        @Flag(name: .long, help: "Remove it although it is in use; routes under it return 404.")
+        var force: Bool = false
         @OptionGroup var options: RegisterOptions
 
         func run() throws {
             let done = try options.call { client throws(ClientError) in
-                try client.removePrefix(prefix)
+                try client.removePrefix(prefix, isForced: force)
             }
             options.say(done, "functions no longer serve routes below \(prefix)")
         }

@@ -6,6 +6,7 @@ import Client
 import CommandSupport
 import Foundation
 import Glibc
+import TextFiles
 
 struct FnSecret: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,8 +20,9 @@ struct FnSecret: ParsableCommand {
             commandName: "set",
             abstract: "Create or replace a secret.",
             discussion: """
-                The value is read from standard input, a file or an environment variable. One \
-                trailing newline is removed. No command prints the value again.
+                The value is read from standard input, a file or an environment variable. Blank \
+                space around it is removed; of a variable, only one trailing newline. No command \
+                prints the value again.
 
                 EXAMPLE
                   quell fn secret set MAILGUN_SIGNING_KEY
@@ -54,32 +56,35 @@ struct FnSecret: ParsableCommand {
         }
 
         private func value() throws(Failure) -> String {
-            let text: String?
+            var value: String
             if let env {
-                text = ProcessInfo.processInfo.environment[env]
-                guard text != nil else { throw Failure(.usage, "\(env) is not set") }
-            } else if source == "-" {
-                text = try Set.typed(name)
-            } else if source.hasPrefix("@") {
-                text = try Files.text(String(source.dropFirst()), limitBytes: .max)
+                guard let text = ProcessInfo.processInfo.environment[env] else {
+                    throw Failure(.usage, "\(env) is not set")
+                }
+                value = text
+                if value.last?.isNewline == true { value.removeLast() }
+            } else if source == "-", isatty(STDIN_FILENO) == 1 {
+                value = Set.typed(name)
+            } else if source == "-" || source.hasPrefix("@") {
+                let path: String = String(source.trimmingPrefix("@"))
+                do { value = try TextFile.secret(path, limitBytes: .max) } catch {
+                    let place: String = path == "-" ? "standard input" : path
+                    throw Failure(.configuration, "\(place): \(error)")
+                }
             } else {
                 throw Failure(
                     .usage,
                     "do not put a secret on the command line; pass @FILE, or pipe it in"
                 )
             }
-            guard var value = text, !value.isEmpty else {
-                throw Failure(.usage, "the value is empty")
-            }
-            if value.last?.isNewline == true { value.removeLast() }
+            guard !value.isEmpty else { throw Failure(.usage, "the value is empty") }
             return value
         }
 
-        /// Standard input; from a terminal one line, which is not shown.
-        private static func typed(_ name: String) throws(Failure) -> String? {
-            guard isatty(STDIN_FILENO) == 1 else { return try Files.text("-", limitBytes: .max) }
-            guard let line = unsafe getpass("\(name): ") else { return nil }
-            return unsafe String(cString: line)
+        /// One line from the terminal, which is not shown.
+        private static func typed(_ name: String) -> String {
+            guard let line = unsafe getpass("\(name): ") else { return "" }
+            return unsafe String(cString: line).trimmingCharacters(in: .whitespacesAndNewlines)
         }
     }
 
@@ -105,28 +110,31 @@ struct FnSecret: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rm",
             abstract: "Delete a secret; its name can be used again.",
-            discussion: "EXAMPLE\n  quell fn secret rm SHOP_KEY"
+            discussion: """
+                The command refuses while an active version uses the secret.
+
+                EXAMPLE
+                  quell fn secret rm SHOP_KEY
+                """
         )
         @Argument(help: "Name of the secret.")
         var name: String
+        @Flag(name: .long, help: "Delete a leaked secret although an active version uses it.")
+        var force: Bool = false
         @OptionGroup var options: TenantOptions
         @OptionGroup var confirmation: Confirmation
 
         func run() throws {
             let tenant = try options.name()
             try confirmation.require(
-                "This will delete the secret \(name) of \(tenant). Calls that need it will fail.",
+                "This will delete the secret \(name) of \(tenant)."
+                    + (force ? " Calls that need it will fail." : ""),
                 on: options.register.target
             )
             let done = try options.register.call { client throws(ClientError) in
-                try client.removeSecret(tenant: tenant, name: name)
+                try client.removeSecret(tenant: tenant, name: name, isForced: force)
             }
             options.register.say(done, "deleted the secret \(name)")
-            guard !done.usedBy.isEmpty else { return }
-            note(
-                "warning: \(name) is in use by \(done.usedBy.joined(separator: ", ")), whose calls "
-                    + "may now fail; see `quell doctor`"
-            )
         }
     }
 }

@@ -196,6 +196,7 @@ struct FnStatus: ParsableCommand {
                     + "\(Table.time(row.published))\(signature)\(message)",
                 piped: "\(row.name)\t\(row.digest.prefix(12))\t\(words)"
             )
+            for variable in row.variables { print("  --var \(Terminal.column(variable))") }
             var nodes: Table = Table(["Node", "State", "Cause"])
             let caches: [VersionPlace] = row.caches.map {
                 VersionPlace(node: "\($0.node) (cache)", state: $0.state, why: $0.why)

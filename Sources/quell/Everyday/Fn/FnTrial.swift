@@ -103,6 +103,8 @@ struct FnShadow: ParsableCommand {
     var version: String?
     @Option(name: .long, help: "Percentage of requests; 0 stops the shadow.")
     var percent = 10
+    @OptionGroup var strictness: Strictness
+    @OptionGroup var variables: VariableOptions
     @OptionGroup var change: FnChange
 
     func run() throws {
@@ -117,10 +119,16 @@ struct FnShadow: ParsableCommand {
                         + "`quell fn deploy \(version) --name \(name) --shadow \(percent)`"
                 )
             }
-            let packed = try BuiltFunction(folder).proved(try change.options.key())
+            let built: BuiltFunction = try BuiltFunction(folder)
+            let reports: [FixtureReport] = strictness.applied(to: try built.tried())
+            let key: [UInt8] = try change.options.key()
+            let packed = try built.proved(key, variables: variables.values, reports: reports)
             let deployer = Deployer(try change.options.target.adminDoors())
             return try deployer.deploy(packed, (kind: .shadow, percent: percent))
                 .report(isJSON: change.json)
+        }
+        guard variables.values.isEmpty else {
+            throw Failure(.usage, "--var needs a directory; an uploaded version keeps its values")
         }
         try change.run { client throws(ClientError) in
             try client.tryFunction(name, .shadow, percent: percent, digest: version)
@@ -155,13 +163,15 @@ struct FnPromote: ParsableCommand {
                 try client.promoteFunction(
                     name,
                     isForced: force,
-                    ActivationOptions(requiresSecrets: !force, keepsGrant: grant.keepGrant)
+                    ActivationOptions(
+                        requiresSecrets: !force,
+                        keepsGrant: grant.choice(mustMove: row?.granted != nil)
+                    )
                 )
             if let row, !row.reports.contains(where: { $0.digest == done.digest && $0.calls > 0 }) {
                 note("warning: no node had reported a call of this version")
             }
             row?.warnOfWorseTrial()
-            if !grant.keepGrant { row?.warnOfLostGrant(active: done.digest) }
             if let missing = row?.unreported, !missing.isEmpty {
                 note("warning: the results lack the calls on \(missing.joined(separator: ", "))")
             }

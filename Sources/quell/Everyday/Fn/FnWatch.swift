@@ -1,36 +1,42 @@
 // `quell fn deploy --watch`: starts a canary, reads all nodes' results, and promotes or ends it.
-// `--compare` does the same with a shadow (FnCompare.swift).
+// A comparison does the same with a shadow (FnCompare.swift).
 //
 // Each change names the canary's generation, so the command never promotes or ends the work of
-// another deploy. If the command dies, the canary stays until nodes report it as broken.
+// another deploy. SIGINT and SIGTERM end the canary; after SIGKILL it stays until nodes report it
+// as broken.
 
 import ArgumentParser
 import Client
 import CommandSupport
 import FunctionProjects
+import Glibc
 import NodeConfig
+import Synchronization
 import Wire
 
 /// The flags of a regional or watched canary, and of a comparison.
 struct RolloutOptions: ParsableArguments {
     @Option(
         name: .long,
-        help: "Run a shadow for this time, such as 5m, and promote it if it keeps the outcomes."
+        help: "Run the shadow for this time, such as 5m, and require calls and every node's report."
     )
     var compare: String?
+    @Flag(name: .long, help: "Skip the comparison with the active version; for emergencies.")
+    var noCompare: Bool = false
     @Option(
         name: .long,
-        help: "Intended differences, as a refusal of --compare prints them: KIND,KIND@HASH."
+        help: "Intended differences, as a refusal prints them: KIND,KIND@HASH."
     )
     var accept: Acceptance?
     @Flag(
         name: .long,
+        inversion: .prefixedNo,
         help: """
-            With --compare, refuse new tables that allow over half of the messages that the rule \
-            now stops, or that stop more than twice as many. (default: only warn)
+            Refuse new tables that allow over half of the messages that the rule now stops, or \
+            that stop more than twice as many.
             """
     )
-    var guardTables: Bool = false
+    var guardTables: Bool = true
     @Option(name: .long, help: "Run the canary only on the nodes of this region.")
     var region: String?
     @Option(
@@ -48,6 +54,9 @@ struct RolloutOptions: ParsableArguments {
         (watch ?? compare).flatMap(TimeSpan.init).map { .milliseconds($0.millis) }
     }
 
+    /// The calls that a comparison requires; nil if it requires no evidence.
+    var comparedCallsCount: Int64? { watch != nil ? nil : minCalls ?? compare.map { _ in 5 } }
+
     func validate() throws {
         if let time = watch ?? compare,
             !(Duration.seconds(1) ... .seconds(86_400)).contains(duration ?? .zero)
@@ -55,13 +64,12 @@ struct RolloutOptions: ParsableArguments {
             let flag: String = watch == nil ? "--compare" : "--watch"
             throw ValidationError("\(flag) \(time): use a duration from 1s to 24h")
         }
-        if let minCalls, duration == nil || minCalls < (compare == nil ? 1 : 0) {
-            throw ValidationError(
-                "--min-calls needs --watch and at least 1, or --compare and at least 0"
-            )
+        if let minCalls, minCalls < (watch == nil ? 0 : 1) {
+            throw ValidationError("--min-calls must be at least 0, and with --watch at least 1")
         }
-        if accept != nil, compare == nil { throw ValidationError("--accept needs --compare") }
-        if guardTables, compare == nil { throw ValidationError("--guard-tables needs --compare") }
+        if noCompare, accept != nil || comparedCallsCount != nil {
+            throw ValidationError("--no-compare excludes --compare, --accept and --min-calls")
+        }
     }
 }
 
@@ -104,14 +112,28 @@ struct RolloutWatch {
     }
 
     /// How long the last reports may take: twice the time in which a silent node is disconnected.
-    private static let reportWait: Duration = .seconds(10)
+    static let reportWait: Duration = .seconds(10)
+    private static let isInterrupted: Atomic<Bool> = Atomic(false)
 
     let deployer: Deployer
     let packed: PackedFunction
     let options: RolloutOptions
     let requiresSecrets: Bool
-    let keepsGrant: Bool
+    var keepsGrant: Bool?
     let isJSON: Bool
+
+    /// Whether missing calls or reports prevent the promotion.
+    private var requiresEvidence: Bool { options.watch != nil || options.comparedCallsCount != nil }
+
+    /// The first signal ends the canary or shadow; if it is repeated, it ends the command at once.
+    static func catchInterruptions() {
+        for number in [SIGINT, SIGTERM] {
+            signal(number) { received in
+                RolloutWatch.isInterrupted.store(true, ordering: .relaxed)
+                signal(received, SIG_DFL)
+            }
+        }
+    }
 
     /// Throws for a function whose requests reach no canary.
     func refuseGranted() throws(Failure) {
@@ -119,12 +141,12 @@ struct RolloutWatch {
         throw Failure(
             .usage,
             "\(packed.name) has a grant, and the platform's events reach no canary; an admin can "
-                + "deploy it with --compare and --keep-grant in place of --watch"
+                + "deploy it without --watch"
         )
     }
 
     func runCanary(percent: Int, for duration: Duration) throws(Failure) {
-        guard try upload() else { return }
+        RolloutWatch.catchInterruptions()
         let started: ActivatedFunction = try deployer.doors.call { client throws(ClientError) in
             try client.startCanary(
                 packed.name,
@@ -165,22 +187,8 @@ struct RolloutWatch {
         return RolloutResult(.promoted, summary)
     }
 
-    /// Uploads the version; returns false after reporting one that is active already.
-    func upload() throws(Failure) -> Bool {
-        guard try activation()?.digest != packed.digest else {
-            let done: Deployment = try deployer.deploy(
-                packed,
-                options: .init(keepsGrant: keepsGrant)
-            )
-            report(done, RolloutResult(.promoted, "it was already active"))
-            return false
-        }
-        _ = try deployer.upload(packed)
-        return true
-    }
-
-    /// The options of an activation that must follow this generation.
-    func guarded(_ generation: Int64) -> ActivationOptions {
+    /// The options of an activation that must follow this generation, or with nil any.
+    func guarded(_ generation: Int64?) -> ActivationOptions {
         ActivationOptions(
             requiresSecrets: requiresSecrets,
             keepsGrant: keepsGrant,
@@ -232,7 +240,7 @@ struct RolloutWatch {
         try listing().activations.first { $0.name == packed.name }
     }
 
-    private func listing() throws(Failure) -> FunctionListing {
+    func listing() throws(Failure) -> FunctionListing {
         try deployer.doors.call { client throws(ClientError) in try client.functions() }
     }
 
@@ -250,14 +258,14 @@ struct RolloutWatch {
     func follow(
         _ generation: Int64,
         for duration: Duration,
-        isInterrupted: () -> Bool = { false },
+        reportWait: Duration = RolloutWatch.reportWait,
         judge: (Poll) -> RolloutResult?
     ) -> RolloutResult {
         var last: Poll?
-        for round in Polling(for: duration + RolloutWatch.reportWait, every: .milliseconds(500)) {
+        for round in Polling(for: duration + reportWait, every: .milliseconds(500)) {
             let (overtime, isLast): (Duration, Bool) = (round.elapsed - duration, round.isLate)
             let found: FunctionListing? = try? listing()
-            if isInterrupted() {
+            if RolloutWatch.isInterrupted.load(ordering: .relaxed) {
                 return RolloutResult(.inconclusive, "the command was interrupted")
             }
             // A node that restarts must not end the rollout.
@@ -265,7 +273,7 @@ struct RolloutWatch {
                 row.generation >= generation
             else { continue }
             guard row.generation == generation, row.trial?.digest == packed.digest,
-                row.granted == nil || keepsGrant, let results = row.results
+                row.granted == nil || row.trial?.kind == "shadow", let results = row.results
             else { return .overtaken }
             last = Poll(
                 node: found.node,
@@ -275,7 +283,9 @@ struct RolloutWatch {
                 isLast: isLast
             )
             let judged: RolloutResult? = last.flatMap(judge)
-            if judged?.outcome != .unhealthy, isUnhealthy(row, isOver: overtime >= .zero) {
+            // No --accept permits these errors, so the refusal must not offer one.
+            let isFinal: Bool = judged?.outcome == .unhealthy && judged?.acceptance == nil
+            if !isFinal, isUnhealthy(row, isOver: overtime >= .zero) {
                 return RolloutResult(.unhealthy, results.text("summary"))
             }
             if let judged { return judged }
@@ -287,7 +297,7 @@ struct RolloutWatch {
     }
 
     /// Ends the canary or shadow unless the voters or another command have; returns what runs then.
-    private func end(_ generation: Int64, because reason: String) throws(Failure) -> ActivationRow {
+    func end(_ generation: Int64, because reason: String) throws(Failure) -> ActivationRow {
         var last: String = "no node confirmed the end"
         for _ in Polling(for: .seconds(30), every: .milliseconds(250)) {
             do {
@@ -303,8 +313,7 @@ struct RolloutWatch {
                 }
             } catch { last = error.description }
         }
-        let kind: String = options.compare == nil ? "canary" : "shadow"
-        throw unconfirmed("\(reason); the \(kind) may still run (\(last))")
+        throw unconfirmed("\(reason); the canary or shadow may still run (\(last))")
     }
 
     func report(_ deployment: Deployment, _ result: RolloutResult) {
@@ -320,17 +329,14 @@ struct RolloutWatch {
             return done.report(isJSON: isJSON)
         }
         var text: String = "did not promote \(words)"
-        if let active = done.activated.digest, active != packed.digest, done.activated.trial == nil
-        {
-            text =
-                "warning: do not roll back; the earlier version \(active.prefix(12)) is still "
-                + "active, and a rollback would now remove it\n" + text
-        }
         let isUnhealthy: Bool = result.outcome == .unhealthy
         // A comparison has printed its findings, and `fn status` no longer has them.
-        if options.compare == nil || isUnhealthy && result.acceptance == nil {
+        if result.acceptance == nil, isUnhealthy || options.watch != nil {
             text += "; see `quell fn \(isUnhealthy ? "logs" : "status") \(packed.name)`"
         }
-        done.report(isJSON: isJSON, failure: (isUnhealthy ? .no : .passing, text))
+        done.report(
+            isJSON: isJSON,
+            failure: (isUnhealthy || !requiresEvidence ? .no : .passing, text)
+        )
     }
 }

@@ -63,7 +63,7 @@ struct StoppedMessages {
     /// Says so if a frequency cap keeps `excesses` from judging the changed denials.
     var capWarning: String? {
         guard hidden.total >= StoppedMessages.leastChangesCount else { return nil }
-        return "\(hidden.total) decisions changed to or from a cap, which --guard-tables cannot "
+        return "\(hidden.total) decisions changed to or from a cap, which the table guard cannot "
             + "judge; move the frequency cap to a rule of its own"
     }
 }

@@ -157,10 +157,16 @@ module Quell
         whole && !@marketing && !@plan.copies.needs_link? ? [answers] : answers.map { |one| [one] }
       end
 
+      def link_for(answer)
+        return answer&.url if answer&.url || !@plan.copies.needs_link?
+
+        raise Refused, "cannot replace #{Placeholder::NAME}: the node has no `public_url`"
+      end
+
       def copy_for(addresses, answer)
         enforce = @settings.mode == :enforce
         headers = enforce && @marketing ? answer.headers : {}
-        copy = @plan.copies.build(addresses, answer&.url, headers)
+        copy = @plan.copies.build(addresses, link_for(answer), headers)
         shown = addresses & @plan.envelope
         unless smtp? || !@plan.stream || shown.sort == @mail.destinations.sort
           @plan.copies.narrow_headers(copy, shown)

@@ -16,13 +16,7 @@ func survey(_ request: Request, _ context: inout Context) -> Response {
         var (heading, content): ([UInt8], [UInt8]) = ([], [])
         heading.append(title)
         for part in html { content.append(part) }
-        return Document.answer(
-            status,
-            language: Array("en".utf8),
-            title: heading,
-            delaysClicks: request.method == .post,
-            content
-        )
+        return Document.answer(status, language: Array("en".utf8), title: heading, content)
     }
     guard request.claims != nil else { return page(404, "This link is not valid", "") }
     let why = Intent.read(request.body, request.contentType)?.value(of: "why") ?? []
