@@ -1,7 +1,7 @@
 #!/bin/bash
 # Packs what `make build` made into .build/packages: a Debian package, and a tarball that runs
 # without being installed. Built on Debian 12, the package installs on Debian 12 and 13, and the
-# tarball needs glibc 2.34 (Docs/decisions/0049-one-package-for-several-systems.md).
+# tarball needs glibc 2.34 (Docs/decisions/0049).
 #
 #     Scripts/package.sh [quick [FOLDER]]      quick: not compressed, for tests
 #

@@ -28,7 +28,7 @@ static const unsigned char script[] = {
 #embed "page/voters.js" suffix(,)
 #embed "page/start.js"
 };
-/* Chart.js, from the package libjs-chart.js (Docs/decisions/0001-libraries.md). */
+/* Chart.js, from the package libjs-chart.js (Docs/decisions/0001). */
 static const unsigned char chart[] = {
 #embed "/usr/share/javascript/chart.js/chart.min.js"
 };

@@ -1,4 +1,4 @@
-// The clock of one thread's timeouts (Docs/decisions/0091-timeouts.md).
+// The clock of one thread's timeouts (Docs/decisions/0091).
 //
 // A loop reads its clock at least once a period. A longer gap between two readings means that the
 // thread was stopped or busy, and could not have received what it waits for. Such a gap counts as

@@ -5,7 +5,7 @@
 //                                                  └─► time is up: sleep, and skip some waits
 //
 // Where it does not pay, because the disk is slow, writes are rare or others need the processor,
-// a thread soon tries only one wait of 128 (Docs/decisions/0030-staying-awake.md).
+// a thread soon tries only one wait of 128 (Docs/decisions/0030).
 
 internal import Glibc
 internal import Synchronization

@@ -1,7 +1,7 @@
 // Detects whether writes arrive back to back, as from a client that waits for each response.
 //
 // Only then does busy waiting between writes raise their rate. At any slower pace it would fill
-// all idle time (Docs/decisions/0030-staying-awake.md). The gaps are measured whether or not a
+// all idle time (Docs/decisions/0030). The gaps are measured whether or not a
 // thread has busy-waited in them.
 
 /// The recent gaps between a node's writes.

@@ -1,7 +1,7 @@
 // Which part of the catalog a replicated setting belongs to, and the settings of each part.
 //
 // The catalog builds each part from its own settings and from those of the cluster. A change of a
-// setting therefore rebuilds only its owner (Docs/decisions/0059-incremental-catalog.md).
+// setting therefore rebuilds only its owner (Docs/decisions/0059).
 
 import Cluster
 package import Suppression

@@ -1,7 +1,7 @@
 // The two changes that update a tenant without rebuilding it: new topics, and a new link secret.
 //
 // Each returns nil wherever its result could differ from a rebuild, which the catalog then does
-// (Docs/decisions/0059-incremental-catalog.md).
+// (Docs/decisions/0059).
 
 import Cluster
 import Suppression

@@ -33,7 +33,7 @@ public enum Version {
 /// The formats of this process.
 ///
 /// A process can be told to be another release than it is, to try an upgrade while there is no
-/// other release yet: Docs/decisions/0009-upgrades.md says what such a process does and what it
+/// other release yet: Docs/decisions/0009 says what such a process does and what it
 /// does not.
 public struct Release: Equatable, Sendable {
     /// Tells the process which release it shall be: N. For tests, and in no manual.

@@ -2,7 +2,7 @@
 //
 // Crypto's `ChaChaPoly` calls the same two functions, behind generic wrappers and copies into
 // `Data` that cost four times the cipher for a link or a small frame. Tests compare the two
-// (Docs/decisions/0036-what-a-request-costs.md).
+// (Docs/decisions/0036).
 
 internal import CCipher
 public import Crypto

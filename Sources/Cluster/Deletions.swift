@@ -7,7 +7,7 @@
 // Streams and tenants have the same two registers. An item is deleted while it has a deletion that
 // was not undone. A restoration undoes only the deletions that its node has seen, as a consent
 // removes only the opt-outs that it names. A final register never loses, so the order in which
-// registers arrive decides nothing (Docs/decisions/0061-restoring-deleted-items.md).
+// registers arrive decides nothing (Docs/decisions/0061).
 
 public import Suppression
 

@@ -1,6 +1,6 @@
 // The features that wait for `quell upgrade finalize`, each with the format that introduces it.
 //
-// Docs/reference/compatibility.md lists the same features, and a test compares the two. Every
+// Docs/operating/upgrade.md lists the same features, and a test compares the two. Every
 // cluster has all that `Format.oldestLive` has, so only a later format can have features.
 
 /// Something that nodes of the previous release would ignore, refuse or misread.

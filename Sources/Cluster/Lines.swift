@@ -3,7 +3,7 @@
 // A connection delivers in order. Once a ping has been answered, the peer has read everything sent
 // before it, and its immediate responses have arrived. The *lag* of a connection is the time from
 // sending the newest answered ping to receiving the latest byte. A deadline for a response is
-// extended by the lag (Docs/decisions/0100-slow-lines.md):
+// extended by the lag (Docs/decisions/0100):
 //
 //     the response is on its way       bytes arrive, and pings wait behind it     the lag grows
 //     the peer is frozen               no bytes arrive                            the lag stays

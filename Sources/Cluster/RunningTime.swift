@@ -1,4 +1,4 @@
-// The time in which timeouts are measured (Docs/decisions/0091-timeouts.md).
+// The time in which timeouts are measured (Docs/decisions/0091).
 //
 // A lease must age when in doubt, so its clock counts every pause and every forward step of the
 // time of day. A timeout must not: it counts only the time in which its thread could have received

@@ -1,4 +1,4 @@
-// Changes as messages of a Kafka topic, by librdkafka (Docs/decisions/0001-libraries.md).
+// Changes as messages of a Kafka topic, by librdkafka (Docs/decisions/0001).
 //
 // The person is the key, so lines about one person stay in order. A batch of which any message
 // failed is sent again whole, by a new producer: an idempotent one can be in a state that it never

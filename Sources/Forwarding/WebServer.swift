@@ -1,4 +1,4 @@
-// Sends HTTP requests to a third party with libcurl (Docs/decisions/0075-libcurl.md).
+// Sends HTTP requests to a third party with libcurl (Docs/decisions/0075).
 
 import CCurl
 import Client

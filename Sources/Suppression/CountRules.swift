@@ -1,7 +1,7 @@
 // The rules by which suppressions are labelled, counted and listed.
 //
 // Every replica counts every write for itself, and reports the largest count of any replica
-// (Docs/decisions/0051-counts.md). The Core and the checkpointer call these rules, and the
+// (Docs/decisions/0051). The Core and the checkpointer call these rules, and the
 // simulator runs them with each seeded bug.
 
 /// Pure decisions about counts and the event index.

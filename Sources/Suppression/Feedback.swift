@@ -3,7 +3,7 @@
 // It is written and stored like an external ID (RefList.swift), under the key of its suppression
 // record with the top bit of the reason set. No record has such a key. So replication, repair,
 // backups and erasure handle feedback without knowing of it, and a record keeps its latest text.
-// Since format 4; see Docs/decisions/0045-feedback.md.
+// Since format 4; see Docs/decisions/0045.
 //
 // A bounce has no feedback. Since format 8, the same key holds the status code of its last report.
 

@@ -2,7 +2,7 @@
 //
 // Such a record moves `history_from` to the present. Since format 7 the node also lists each gap
 // that the record leaves, so that repair can restore the earlier time once the gaps are closed
-// (Docs/decisions/0019-history-beside-the-marks.md).
+// (Docs/decisions/0019).
 
 /// A write, or the removal of a suppression, for which a node may have no history row.
 public struct HistoryGap: Hashable, Sendable {

@@ -2,7 +2,7 @@
 //
 // A record keeps one suppression for each node run, and a consent that names it also covers every
 // earlier write of that run. A suppression written by an import therefore lists the writes that it
-// replaced (Docs/decisions/0037-import-ids.md).
+// replaced (Docs/decisions/0037).
 //
 // That list is a function of the set of merged writes, so all replicas get the same bytes: newest
 // first, one entry for each import, ending at the first write that no import made or after

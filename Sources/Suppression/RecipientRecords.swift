@@ -11,7 +11,7 @@
 // An exception counts only if it also covers the recipient's erasures, which deleted its evidence.
 //
 // Every reader calls `ruling(on:)`. Only checks take shortcuts, which RulingAgreementTests compares
-// with it (Docs/decisions/0062-one-rule.md).
+// with it (Docs/decisions/0062).
 
 // Functions never see records, so their builds leave the rule out.
 #if !hasFeature(Embedded)

@@ -4,7 +4,7 @@
 // all) and every doubt is refused: repeated names, lone surrogates, bytes that are not UTF-8, a
 // byte order mark, anything after the value. Two readers that disagree about one text are how
 // checks are passed around; a text that only one reading can accept has no such gap.
-// Docs/decisions/0001-libraries.md has the reasons. Objects are arrays of pairs: they are short,
+// Docs/decisions/0001 has the reasons. Objects are arrays of pairs: they are short,
 // keep their order and hash nothing.
 
 /// Why a text was not read.

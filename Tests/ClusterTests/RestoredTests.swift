@@ -1,5 +1,5 @@
 // Disks that were put back from a copy, as stories of three voters: who finds it, and what it costs
-// (Docs/decisions/0007-old-disks.md).
+// (Docs/decisions/0007).
 
 import Suppression
 import Testing

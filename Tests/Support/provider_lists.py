@@ -1,6 +1,6 @@
 """A provider's suppression list that can be listed and deleted from, and a repairing forwarder.
 
-Docs/decisions/0074-provider-repair.md names the sources that the mock follows.
+Docs/decisions/0074 names the sources that the mock follows.
 """
 
 import base64

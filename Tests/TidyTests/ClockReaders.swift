@@ -1,7 +1,7 @@
 // The files that may read the lease clock or the kernel's, or turn a number into a running time.
 //
 // They deal with leases, schedules or measurements. A wait that gives up needs none of this: it
-// takes a `Deadline` from its loop's `now().running` (Docs/decisions/0091-timeouts.md).
+// takes a `Deadline` from its loop's `now().running` (Docs/decisions/0091).
 
 /// The list, and the rule that keeps it exact.
 enum ClockReaders {

@@ -1,7 +1,7 @@
 // What an admin key with the role `platform` may request on its routes (Routes.swift).
 //
 // The node that serves the request enforces the role. Other nodes accept the resulting settings as
-// any admin's (Docs/decisions/0015-signed-settings.md).
+// any admin's (Docs/decisions/0015).
 
 import Cluster
 import NodeAPI

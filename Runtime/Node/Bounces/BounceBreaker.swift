@@ -1,4 +1,4 @@
-// Notices a provider that calls everybody unknown (Docs/decisions/0024-probation.md).
+// Notices a provider that calls everybody unknown (Docs/decisions/0024).
 //
 //     closed ── so many people of one domain in ten minutes ──► open ── an hour of fewer ──► closed
 //

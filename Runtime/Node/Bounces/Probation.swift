@@ -1,4 +1,4 @@
-// What the node loop makes of a reported hard bounce (Docs/decisions/0024-probation.md).
+// What the node loop makes of a reported hard bounce (Docs/decisions/0024).
 //
 //     the address is known to be dead     hard bounce, without a domain: no undo will name it
 //     its probation has just ended        hard bounce

@@ -1,7 +1,7 @@
 // Warns once a day when the cluster nears a limit that only years of operation reach.
 //
 // Nothing removes old node runs from the held set, or departed members from the table
-// (Docs/decisions/0060-years-of-operation.md).
+// (Docs/decisions/0060).
 
 import AdminAPI
 import Cluster

@@ -9,7 +9,7 @@
 // A digest of the bytes alone, beside the recipient, would let a thief try addresses against a
 // disk. Peers of 7c32178 know no other one, so it is what they get. The inverted id is a place of
 // its own: the release before finds nothing there, where it would take the HMAC for another body
-// (Docs/decisions/0016-request-stamps.md).
+// (Docs/decisions/0016).
 
 import Address
 import Cluster

@@ -6,7 +6,7 @@
 //     fact      kind u8 | node u64 | mark key 33 B | dot 24 B | time u64 | fingerprint 16 B
 //
 // Nodes share no order of changes, so the ledger makes one: the order in which it first saw them.
-// Its head is the SHA-256 of its last seal (Docs/decisions/0032-a-ledger-of-facts.md).
+// Its head is the SHA-256 of its last seal (Docs/decisions/0032).
 
 internal import Suppression
 

@@ -5,7 +5,7 @@
 //
 // Healthy nodes can also differ in details, because writes reach them in different orders: in the
 // time at which a suppression was removed, or in which repeats they kept. Those rows are merged but
-// not counted (Docs/decisions/0019-history-beside-the-marks.md).
+// not counted (Docs/decisions/0019).
 
 public import Suppression
 

@@ -13,7 +13,7 @@
 // An undo makes its `UndoFence` durable, waits for a newer lease and then reads the notes. Two
 // majorities share a voter, so the import sees the fence or the undo sees the note. The same lease
 // shows the import every consent that was durable before it
-// (Docs/decisions/0060-years-of-operation.md).
+// (Docs/decisions/0060).
 
 package import Suppression
 

@@ -9,7 +9,7 @@
 //
 // The register lists the import's last write in each node run, because an import can be continued
 // under its ID after an undo. It is written once no skipped row rests on those writes any more.
-// Since format 5 (Docs/decisions/0037-import-ids.md).
+// Since format 5 (Docs/decisions/0037).
 
 package import Suppression
 

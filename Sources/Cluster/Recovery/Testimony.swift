@@ -9,7 +9,7 @@
 // A lease proves that the node has every write that was durable before it (Lease.swift). If a write
 // was durable and is missing under a later lease, a majority has lost it: their disks were rolled
 // back. A lagging node, a single restored voter that has caught up, and a snapshot with no later
-// writes raise no alarm (Docs/decisions/0028-testimony.md).
+// writes raise no alarm (Docs/decisions/0028).
 //
 // Reports from before the latest restore are ignored, because the operator has already dealt with
 // that loss.

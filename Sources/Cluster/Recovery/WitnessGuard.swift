@@ -9,7 +9,7 @@
 // lost, and the node creates another once its wait has ended.
 //
 // The node keeps reading the file after the wait, so a disk that is mounted late still reveals a
-// rollback (Docs/decisions/0028-testimony.md).
+// rollback (Docs/decisions/0028).
 
 import Suppression
 

@@ -1,5 +1,5 @@
 // Repair of replicated settings: which of a peer's settings a node takes, and when a node whose
-// stored settings were damaged trusts them again (Docs/decisions/0070-settings-and-clocks.md).
+// stored settings were damaged trusts them again (Docs/decisions/0070).
 //
 // The comparison is that of `HistoryRepair`, over a `SettingsTable`. A peer's setting passes the
 // same checks as one that arrives by replication, so repair cannot forge or roll back a setting.

@@ -2,7 +2,7 @@
 //
 // Of each origin a mark keeps the newest suppression, and a consent that covers a dot covers all of
 // that origin before it. So the later of two dots of one life speaks for both, and two promises
-// rest on knowing the earlier one (Docs/decisions/0014-undo.md):
+// rest on knowing the earlier one (Docs/decisions/0014):
 //
 //     undo    takes back the click of its own page, and no opt-out that was there before
 //     ends    a pause that comes behind a stop for good, or a longer one, does not end it

@@ -1,6 +1,6 @@
 // Lists, looks up and deletes the entries of a provider's list.
 //
-// Docs/decisions/0074-provider-repair.md names the source of each request.
+// Docs/decisions/0074 names the source of each request.
 
 import Client
 import CommandSupport

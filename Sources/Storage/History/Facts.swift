@@ -6,7 +6,7 @@
 //     marks as they are  never sealed: they tell whether what left a mark was replaced or lifted
 //
 // Marks are read first: a suppression only ever moves from there to `history`, so pages of several
-// snapshots miss none (Docs/decisions/0032-a-ledger-of-facts.md).
+// snapshots miss none (Docs/decisions/0032).
 
 internal import Suppression
 

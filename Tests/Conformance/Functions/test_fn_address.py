@@ -1,4 +1,4 @@
-"""Docs/functions/address-rules.md: `sees: [address]` at every listener, and nowhere else."""
+"""Docs/functions/rules.md: `sees: [address]` at every listener, and nowhere else."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Functions in ordinary Swift, and in C and Rust as Docs/functions/other-languages.md has them."""
+"""Functions in ordinary Swift, and in C and Rust as Docs/functions/swift.md has them."""
 
 import re
 import shlex

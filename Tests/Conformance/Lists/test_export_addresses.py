@@ -1,4 +1,4 @@
-"""`quell export --addresses`: the way out, as Docs/reference/import.md describes it."""
+"""`quell export --addresses`: the way out, as Docs/sending/import.md describes it."""
 
 import csv
 import io

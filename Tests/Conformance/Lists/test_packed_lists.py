@@ -1,4 +1,4 @@
-"""Docs/reference/import.md: Excel workbooks, zip archives and files of hashes."""
+"""Docs/sending/import.md: Excel workbooks, zip archives and files of hashes."""
 
 import gzip
 import hashlib

@@ -1,4 +1,4 @@
-"""The figures in Docs/internals/bounce-accuracy.md: real bounces by mail, webhook and import."""
+"""The figures in Docs/reference/performance.md: real bounces by mail, webhook and import."""
 
 import json
 import re

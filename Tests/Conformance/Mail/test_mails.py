@@ -15,7 +15,7 @@ from mails import SHARED, expected, hand
 
 KINDS = ["other", "noise", "stop", "complaint", "dead", "bounce"]
 
-# Docs/decisions/0034-only-a-dead-address.md says why.
+# Docs/decisions/0034 says why.
 MISSED = {"lhost-exim-37", "lhost-postfix-80", "lhost-sendmail-15", "lhost-trendmicro-03",
           "lhost-postfix-05", "lhost-v5sendmail-04"}
 UNKNOWN = {

@@ -127,7 +127,7 @@ def test_search_answers_eight_of_ten_questions(search):
 
 @pytest.mark.slow
 def test_search_takes_punctuation_as_text(search):
-    assert "Docs/reference/import.md" in search("import: --ignore-column")[:3]
+    assert "Docs/sending/import.md" in search("import: --ignore-column")[:3]
 
 
 @pytest.mark.slow

@@ -183,7 +183,7 @@ def test_a_cluster_founded_with_the_release_before_has_its_format(fresh, other):
 
 def features_in_the_guide():
     """The format and the title of each feature in the upgrade guide's table."""
-    guide = (ROOT / "Docs/reference/compatibility.md").read_text()
+    guide = (ROOT / "Docs/operating/upgrade.md").read_text()
     guide = re.sub(r"\[([^]]+)\]\([^)]+\)", r"\1", guide)  # Only the text of links.
     numbers = dict(re.findall(r"^\| ([\d.]+) \| (\d+) \|$", guide, re.M))
     assert numbers[quell("--version").stdout.split()[1]] == str(NEWEST)

@@ -4,7 +4,7 @@ A pod has one readiness for all of its Services, so the probe decides for checks
 together. A voter is ready if it may return `allow` and counts toward the majority. If no ready
 voter does, one that can store opt-outs is ready too. A node cannot tell a lost majority from being
 cut off itself, so the probe asks the voters that the Service NAME-ready lists.
-Docs/decisions/0110-voter-readiness.md has the reasons. */}}
+Docs/decisions/0110 has the reasons. */}}
 {{- define "quell.voterProbe" -}}
 {{- $isSole := eq (int .Values.voters.count) 1 -}}
 {{- $delay := $isSole | ternary 0 (int .Values.voters.readyDelaySeconds) -}}

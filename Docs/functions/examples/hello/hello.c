@@ -1,6 +1,6 @@
 // An HTTP function that responds to /f/hello/NAME with a greeting.
 //
-// Docs/functions/other-languages.md has the build command.
+// Docs/functions/swift.md has the build command.
 
 typedef unsigned char u8;
 typedef unsigned int u32;

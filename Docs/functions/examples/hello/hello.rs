@@ -1,6 +1,6 @@
 // An HTTP function that responds to /f/hello/NAME with a greeting.
 //
-// Docs/functions/other-languages.md has the build command.
+// Docs/functions/swift.md has the build command.
 
 #![no_std]
 use core::ptr::{addr_of, addr_of_mut};

@@ -1,6 +1,6 @@
 // A check rule that denies marketing mail to role accounts and to some domains.
 //
-// Docs/functions/address-rules.md explains what the rule can see.
+// Docs/functions/rules.md explains what the rule can see.
 
 import FunctionKit
 

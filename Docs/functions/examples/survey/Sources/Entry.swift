@@ -1,6 +1,6 @@
 // An unsubscribe page that asks the recipient for a reason.
 //
-// Docs/functions/surveys.md explains the form fields.
+// Docs/functions/custom-pages.md explains the form fields.
 
 import FunctionKit
 
