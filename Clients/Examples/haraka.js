@@ -1,5 +1,5 @@
 // A Haraka plugin that checks the recipients of the senders in SENDERS with Quell. It defers list
-// mail that another sender submits. See Docs/sending/postfix.md. Its test runs it in a stand-in.
+// mail that another sender submits. See README.md. Its test runs it in a stand-in.
 // It uses the module `http`, because Haraka's sandbox has no `fetch`.
 /* eslint-env node */
 /* global DENY, DENYSOFT */

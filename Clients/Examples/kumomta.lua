@@ -1,5 +1,5 @@
 -- A KumoMTA policy that checks the recipients of the senders in SENDERS with Quell. It defers other
--- senders' list mail. See Docs/sending/postfix.md. It has no test, and has not been run in KumoMTA.
+-- senders' list mail. See README.md. It has no test, and has not been run in KumoMTA.
 
 local kumo = require 'kumo'
 

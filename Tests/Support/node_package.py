@@ -59,9 +59,8 @@ def install(folder: Path) -> Path:
 
 
 def documented(number: int) -> str:
-    """A program of the Node.js guide or, counting on, of its reference."""
-    page = "".join((ROOT / "Docs" / folder / "node.md").read_text()
-                   for folder in ("sending", "reference"))
+    """A program of the Node.js guide."""
+    page = (ROOT / "Docs" / "sending" / "node.md").read_text()
     return re.findall(r"^```js\n(.*?)^```", page, re.M | re.S)[number]
 
 

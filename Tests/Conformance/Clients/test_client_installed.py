@@ -12,7 +12,8 @@ from sending import MAIL_DOMAIN, CountingProxy, Sink, assert_lint_passes, sendin
 
 pytestmark = pytest.mark.integration
 
-SMTPLIB, ASYNCIO, _, _, *RECORDS, _ = examples("python.md")
+SMTPLIB, ASYNCIO, _, _, PREFERENCES, IMPORT, _ = examples("python.md")
+OPT_IN, = examples("preferences.md")
 # What an application has without Quell.
 APPLICATION = """
 import asyncio, smtplib, sys
@@ -85,7 +86,7 @@ def test_the_examples_that_change_records(own, site):
     api.suppress(reader)
     (site.parent / "unsubscribed.csv").write_text(f"email\n{listed}\n")
     leave = "quell.suppress(address, stream='marketing', topic='news')\n"
-    program = "".join([f"address = '{reader}'\n", RECORDS[0], leave, *RECORDS[1:]])
+    program = "".join([f"address = '{reader}'\n", PREFERENCES, leave, OPT_IN, IMPORT])
     printed = run(sys.executable, "-c", program, env=environment(own, site), cwd=site.parent)
     assert printed == "1 new, 0 rejected: []\n" and api.decision(listed) == "deny"
     assert [record["topic"] for record in api.marks(reader) if record["suppressed"]] == ["offers"]
@@ -93,7 +94,7 @@ def test_the_examples_that_change_records(own, site):
 
 def test_double_opt_in_works_after_any_kind_of_leaving(own, site):
     """And it fails visibly after a complaint, or an opt-out between sign-up and confirmation."""
-    sign_up, confirm = RECORDS[1].split("\n\n")
+    sign_up, confirm = OPT_IN.split("\n\n")
     left, imported, stream, complained, again = people = [address() for _ in range(5)]
     program = f"""if True:
         from quell_client import Client

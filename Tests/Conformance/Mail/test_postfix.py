@@ -8,7 +8,7 @@ import pytest
 from api import Api
 from cluster import DEADLINE, Cluster, address, eventually
 from postfix import Postfix
-from postfix_policy import PAGE, ask, settings
+from postfix_policy import BY_SENDER, ask, settings, with_ports
 
 
 @pytest.fixture(scope="module", name="three")
@@ -98,15 +98,15 @@ def test_a_sender_or_a_header_names_the_stream(three, tmp_path):
     """Who has stopped the news gets receipts from the same Postfix."""
     person = address()
     opts_out(three, person)
-    with Postfix(tmp_path / "senders", settings(three, "smtpd_restriction_classes")) as mail:
+    with Postfix(tmp_path / "senders", with_ports(three, BY_SENDER)) as mail:
         assert send(mail, person, sender="a@news.example.com")[person][0] == 554
         assert not send(mail, person, sender="a@shop.example.com")
 
     streams = tmp_path / "streams"
-    front = settings(three, "header_checks").replace("/etc/postfix/streams", str(streams))
+    front = f"header_checks = regexp:{streams}\n"
     with Postfix(tmp_path / "news", settings(three)) as news:
-        rule = re.search(r"^/\^List-Id.*\n", PAGE, re.M)[0]
-        streams.write_text(rule.replace("2525", str(news.port)))
+        streams.write_text(
+            f"/^List-Id:.*<news\\.marketing\\./ FILTER smtp:[127.0.0.1]:{news.port}\n")
         news_id = Api(three.node).links([person])[0]["headers"]["List-Id"]
         with Postfix(tmp_path / "front", front + "myhostname = front.example.com\n") as mail:
             mail.receive()
@@ -123,7 +123,7 @@ def test_waits_while_nobody_knows(three, tmp_path):
     # Two, as Postfix remembers the one that it looked up last.
     people = [address(), address()]
     with (Postfix(tmp_path / "both", settings(three, "compatibility_level")) as mail,
-          Postfix(tmp_path / "policy", settings(three, "smtpd_restriction_classes")) as policy):
+          Postfix(tmp_path / "policy", with_ports(three, BY_SENDER)) as policy):
         def refusal(server, to="reader@example.org"):
             (code, text), = send(server, to, sender="a@news.example.com").values()
             return f"{code} {text.decode()}"

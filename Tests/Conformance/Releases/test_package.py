@@ -237,6 +237,16 @@ def test_half_a_join_is_refused(packages, tmp_path, words, said):
     assert not list(tmp_path.iterdir())
 
 
+def with_simulations(page: str) -> list[tuple[str, list[str]]]:
+    """The guide's commands, and between them those of move_to_quell.md."""
+    name = "Tests/Conformance/Releases/move_to_quell.md"
+    steps, simulated = commands(page), iter(commands(name))
+    for part in (ROOT / name).read_text().split("## Before `")[1:]:
+        at, = (at for at, step in enumerate(steps) if step[0].startswith(part.split("`")[0]))
+        steps[at:at] = [next(simulated) for _ in range(part.count("\n$ "))]
+    return steps
+
+
 def test_move_to_quell(packages, tmp_path):
     """The guide works as printed, from the installed package and its one settings file."""
     if subprocess.run(["unshare", "--mount", "--net", "true"], check=False).returncode:
@@ -246,7 +256,7 @@ def test_move_to_quell(packages, tmp_path):
     operator = Operator(tmp_path, packages[0])
     try:
         operator.follow(f"cat >settings.yaml <<'END'\n{settings}END", [])
-        for command, expected in commands(page):
+        for command, expected in with_simulations(page):
             operator.follow(command, expected)
             assert operator.type("echo $status") == (
                 "1\n" if any(line.startswith("deny") for line in expected) else "0\n"), command
