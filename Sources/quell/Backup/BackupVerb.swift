@@ -26,7 +26,13 @@ struct Backup: ParsableCommand {
             Exit code 0: the backup has every write that was acknowledged before the command \
             started. 1: --check found a damaged file, an increment whose parent is missing, or a \
             second live history, such as a drill's. 2: the node is damaged or cannot reach a \
-            majority of voters, so opt-outs may be missing.
+            majority of voters, so opt-outs may be missing. Such a backup replaces no file; it is \
+            written beside it, as FILE.incomplete.
+
+            With --json, the result has path, whole_until (null if unknown), marks, increment, \
+            complete (false with exit code 2) and removed. With --check, it has whole_until, \
+            faults and backups. These are the intact files, each with path, whole_until, marks, \
+            increment, and history if there are several.
 
             EXAMPLE
               quell backup --to /mnt/backups --keep 14
@@ -152,7 +158,12 @@ struct Backup: ParsableCommand {
         do {
             (head, name) = try BackupFile.store(
                 draft: draft,
-                name: { isFolder ? "\(path)/\(BackupFolder.name(of: $0, in: path))" : path },
+                name: { made in
+                    if isFolder { return "\(path)/\(BackupFolder.name(of: made, in: path))" }
+                    // The earlier backup may have opt-outs that an incomplete one lacks.
+                    let exists: Bool = FileManager.default.fileExists(atPath: path)
+                    return exists && !isWhole ? path + ".incomplete" : path
+                },
                 make: { hand in isWhole = try write(to: hand).isWhole }
             )
         } catch let fault as BackupFault {
@@ -160,7 +171,9 @@ struct Backup: ParsableCommand {
         } catch let error as DiskError {
             throw Failure(.configuration, "\(error); check the directory")
         }
-        if !isFolder, URL(filePath: path).pathExtension.isEmpty {
+        if !isFolder, name != path {
+            note("quell: \(path) was not replaced, because the new backup is incomplete")
+        } else if !isFolder, URL(filePath: path).pathExtension.isEmpty {
             note(
                 "quell: \(path) is not a directory, so the backup is a file of that name, which "
                     + "the next backup replaces; create the directory to keep several"

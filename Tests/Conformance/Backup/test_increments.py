@@ -158,11 +158,15 @@ def test_a_backup_that_is_not_whole_removes_none(fresh, tmp_path):
     three, folder = fresh(nodes=3), tmp_path / "backups"
     folder.mkdir()
     whole = backed_up(three, "--to", folder)[0]
+    single = shutil.copy(whole, tmp_path / "quell.qbk")
     for node in three.nodes[1:]:
         node.kill()
     assert "no old backup was removed" in verb(
         three.node, "backup", "--to", folder, "--keep", "1", code=2)
     assert whole.exists() and len(list(folder.iterdir())) == 2
+    message = verb(three.node, "backup", "--to", single, code=2)
+    assert single.read_bytes() == whole.read_bytes() and "was not replaced" in message
+    verb(three.node, "backup", "--check", f"{single}.incomplete")
 
 
 def test_a_new_recovery_key_begins_a_chain(fresh, tmp_path):
