@@ -150,8 +150,7 @@ struct Recover: ParsableCommand {
             commandName: "lock",
             abstract: "Set the recovery key of a cluster that has none.",
             discussion: """
-                Clusters created by earlier releases have no recovery key and need one for \
-                backups.
+                A cluster needs a recovery key for backups.
 
                 EXAMPLE
                   quell init --recovery keys

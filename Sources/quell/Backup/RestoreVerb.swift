@@ -31,6 +31,9 @@ struct RestoreVerb: ParsableCommand {
             a data directory is damaged, so opt-outs may be missing. 65: a backup is \
             damaged or was encrypted for another recovery key; nothing was created.
 
+            With --json, the result has data, marks, whole_until, name, zone, cluster_key_file, \
+            admin_key_file, warnings and complete (false with exit code 2).
+
             EXAMPLE
               quell restore quell.qbk --data /var/lib/quell \\
                 --recovery-key recovery.key --keys keys

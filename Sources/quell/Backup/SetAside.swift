@@ -16,6 +16,8 @@ struct SetAside: ParsableCommand {
             the new ID with `quell voters replace`. If no other node has the data, use `quell \
             restore` instead.
 
+            With --json, the result has data and folder.
+
             EXAMPLE
               quell recover set-aside --data /var/lib/quell
             """

@@ -26,6 +26,11 @@ struct ConfigCheck: ParsableCommand {
 
             Exit code 0: the configuration is valid. 78: it is not.
 
+            A missing cluster key and an expired certificate are only warnings.
+
+            With --json, the result has file, warnings and listeners, each with name, address and \
+            encryption.
+
             EXAMPLE
               quell config check /etc/quell/quell.yaml && systemctl reload quell
             """

@@ -108,6 +108,12 @@ struct ContextVerb: ParsableCommand {
             Commands use the current context when no flag, variable or local `quell dev` cluster \
             selects another cluster.
 
+            Contexts are saved in ~/.config/quell/contexts.json, with the paths of their key \
+            files. A key itself is stored only if you supply it on standard input.
+
+            With --json, each subcommand prints current and contexts, each with name, nodes, \
+            admin_nodes and tenant.
+
             EXAMPLE
               quell context add prod --url n1:8100,n2:8100 --key @worker.key
               quell check ada@example.com --stream marketing

@@ -13,8 +13,8 @@ struct Serve: ParsableCommand {
         discussion: """
             Every option except --config is also a key in the YAML file and an environment \
             variable: --base-port is base_port and QUELL_BASE_PORT. A flag overrides a variable, \
-            and a variable overrides the file. Individual ports, scheduled backups and the witness \
-            file have no flags; see quell.example.yaml.
+            and a variable overrides the file. Some keys, such as individual ports and scheduled \
+            backups, have no flags; see quell.example.yaml.
 
             On SIGHUP, the node reloads its certificates, log settings and limits, and logs the \
             changed keys that need a restart.

@@ -18,6 +18,10 @@ struct ReportVerb: ParsableCommand {
             what it stores, and `quell verify` prints the same report from the saved file. Exit \
             code 2: a node's statement is missing.
 
+            With --json, the result has history, whole_since, key and path. The fields missing, \
+            erased and not_erased list nodes. The field statements has each node's decoded \
+            statement, and signed has the originals, for `quell verify`.
+
             EXAMPLE
               quell report ada@example.com --out ada.txt
               quell report ada@example.com --format html > ada.html
@@ -71,6 +75,8 @@ struct Erase: ParsableCommand {
 
             Exit code 2: a node has not confirmed the erasure. An offline node erases the data \
             when it returns; run the same command again then to complete the certificate.
+
+            With --json, the result has the fields that `quell report --help` lists.
 
             EXAMPLE
               quell erase ada@example.com --out certificate.txt

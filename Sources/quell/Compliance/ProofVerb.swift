@@ -24,7 +24,10 @@ struct ProofVerb: ParsableCommand {
     struct Show: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "show",
-            abstract: "Print the public key in use, then earlier ones, separated by commas."
+            abstract: "Print the public key in use, then earlier ones, separated by commas.",
+            discussion: """
+                With --json, the result has key and statement.
+                """
         )
         @Flag(
             name: .long,

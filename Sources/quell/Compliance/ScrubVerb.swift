@@ -14,6 +14,8 @@ struct ScrubVerb: ParsableCommand {
             reused. Scrub one node at a time; each needs free space for a copy of state.mdb. Exit \
             code 2: files that the node set aside at startup may still contain erased data.
 
+            With --json, the result has data and not_scrubbed.
+
             EXAMPLE
               quell scrub --data /var/lib/quell
             """

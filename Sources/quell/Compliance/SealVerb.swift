@@ -20,6 +20,12 @@ struct SealVerb: ParsableCommand {
             Exit code 0: the history matches the ledger. 1: it does not, and no checkpoint was \
             added. 2: a node could not be read.
 
+            With --json, the result has seal and head (the number and hash of the new checkpoint, \
+            or null), facts, new, erased, expired, accepted_before, unread, findings_count and at \
+            most 100 findings, each with kind, node, person and id. The field ledger_mismatch is a \
+            message if the nodes and the ledger disagree on the latest checkpoint; it counts as a \
+            finding.
+
             EXAMPLE
               quell seal /var/lib/quell-ledger
               quell seal /var/lib/quell-ledger --check

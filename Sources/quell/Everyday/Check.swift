@@ -21,6 +21,12 @@ struct Check: ParsableCommand {
             is checked. Send only to may-send.txt. If rules deny or postpone messages, \
             by-rule.csv has the rule and the reason for each.
 
+            Check ask-again.txt later, with another --into directory: its recipients are unknown \
+            or deferred. In must-not.txt, the reason `list` means that the list itself shows an \
+            opt-out, in any row. The files spell each address as the list does. The command first \
+            deletes the files of an earlier run, except its own input. Exit code 65: a row has no \
+            valid address.
+
             A recipient whom the list itself shows as opted out is denied. If a column is \
             doubtful, the command allows no row, exits with code 64 and names the flag that \
             decides. Where a frequency cap would count the mail, --file needs --message, \
@@ -28,6 +34,10 @@ struct Check: ParsableCommand {
 
             Without --topic, the check covers the whole stream; with --stream '*', it covers all \
             mail. A recipient who opted out of any part of that mail is denied.
+
+            With --into and --json, the result has may_send, must_not, ask_again, rejected, \
+            decisions, warnings and millis. If a rule denied or postponed a message, it also has \
+            rules, each with rule, rule_reason, decision and count.
 
             EXAMPLE
               quell check ada@example.com --stream marketing --topic news
@@ -66,7 +76,11 @@ struct Check: ParsableCommand {
     var attribute: [String] = []
     @Option(
         name: .long,
-        help: "With --file: NAME or NAME=COLUMN, an attribute from each row. Can be repeated."
+        help: """
+            With --file: NAME or NAME=COLUMN, an attribute from each row. Can be repeated. In \
+            JSON, address.country names a nested member. An empty cell counts as missing, and a \
+            cell with over 128 bytes or a line break rejects its row.
+            """
     )
     var attributeColumn: [String] = []
     @Flag(name: .long, help: "Name the rule of every denial, also when the output is piped.")

@@ -261,6 +261,8 @@ struct Consent: ParsableCommand {
             suppressions that remain, and exits with code 1 if one covers the whole stream and \
             topic that you named.
 
+            With --json and without --observed, the result has ids.
+
             EXAMPLE
               quell consent ada@example.com --stream marketing --topic news --method phone
               quell consent ada@example.com --stream marketing --topic news \\

@@ -16,6 +16,9 @@ struct Status: ParsableCommand {
             failures than they should. 2: a node was not reached. Nodes that have left or were \
             evicted are ignored. `quell doctor` checks more.
 
+            With --json, the result has equal, ready, asked (the number of polls), nodes (each as \
+            in GET /v1/status) and gone (evicted nodes that still run).
+
             EXAMPLE
               quell status --json
             """

@@ -29,7 +29,10 @@ struct ClusterKeyVerb: ParsableCommand {
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Add a new key to a local cluster.key file and print its ID."
+            abstract: "Add a new key to a local cluster.key file and print its ID.",
+            discussion: """
+                With --json, the result has id.
+                """
         )
         @Argument(help: "Path of the cluster.key file.")
         var file: String

@@ -24,7 +24,10 @@ struct SiteKeyVerb: ParsableCommand {
     struct Add: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "add",
-            abstract: "Create a site key and print it once."
+            abstract: "Create a site key and print it once.",
+            discussion: """
+                With --json, the result has name, key and tenants.
+                """
         )
         @Argument(help: "Name of the site: 1 to 64 characters of a-z 0-9 . _ -")
         var name: String

@@ -25,6 +25,8 @@ struct Export: ParsableCommand {
             own list, writes them as CSV, and counts the recipients that the list lacks. The key \
             then needs the scopes `export` and `link`.
 
+            With --addresses, exit code 65 means that a row is unreadable or that nothing matches.
+
             EXAMPLES
               quell export > marks.ndjson
               quell export --addresses customers.csv > suppressed.csv

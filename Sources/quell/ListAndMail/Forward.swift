@@ -53,6 +53,11 @@ struct Forward: ParsableCommand {
             requests, whose paths are appended to --to. The secret file contains the secrets that \
             the function declares, one NAME=VALUE per line.
 
+            With --json, each attempt prints event, marks, cursor and error. The event is \
+            delivered, skipped (by --function), retry or dead_letter. A repair round prints the \
+            event repaired with its counts and plan, or repair_failed. A dry run prints action and \
+            address.
+
             EXAMPLE
               quell forward --to https://crm.example.com/hooks/quell \\
                 --secret @hook.secret --state /var/lib/quell-forward/crm

@@ -34,6 +34,18 @@ struct Import: ParsableCommand {
             marketing --stream that no row names gets the opt-outs as well. Any tenant can also \
             import the recipients that `quell tenant export --addresses` names.
 
+            The command saves its progress in FILE.quell-import, and resumes from there if the \
+            cluster, tenant, list and options are unchanged. It also exits with 65 if the list has \
+            no recipient.
+
+            With --json, the result has rows, accepted, already, invalid, skipped, dates_left_out, \
+            reasons_left_out, refs_left_out, before_consent, expiring, exceptions, \
+            stops_transactional, resubscribed, decisions, warnings, millis and id. The counts \
+            cover the whole list; earlier_rows and earlier_accepted give the part that interrupted \
+            runs processed. Fields that begin with objections_ count second records, as in POST \
+            /v1/import. With --service, echoes counts the skipped entries that Quell may have \
+            forwarded.
+
             EXAMPLE
               quell import unsubscribed.csv --dry-run
               quell import unsubscribed.csv --stream marketing --topic news

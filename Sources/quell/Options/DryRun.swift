@@ -5,7 +5,10 @@ import CommandSupport
 import Wire
 
 struct DryRun: ParsableArguments {
-    @Flag(name: .customLong("dry-run"), help: "Print the effect, and change nothing.")
+    @Flag(
+        name: .customLong("dry-run"),
+        help: "Print the effect, and change nothing. With --json, print dry_run and effect."
+    )
     var isOn: Bool = false
 
     /// Prints the effect, which is worded as for `Confirmation`.

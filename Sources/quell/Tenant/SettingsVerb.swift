@@ -54,6 +54,9 @@ struct SettingsVerb: ParsableCommand {
                 difference. Without --prune, it deletes nothing: it keeps whatever the file \
                 omits, and refuses a shorter retention period. A deleted tenant, stream or topic \
                 that the file names is restored.
+
+                Exit code 1: you declined a deletion or a permanent change. 78: the file is \
+                invalid.
                 """
         )
         @Argument(help: "YAML or JSON file; - reads standard input.")

@@ -50,7 +50,7 @@ struct DevStart: ParsableCommand {
     var basePort: Int?
     @Flag(name: .long, help: "Run in the background; return when all nodes are ready.")
     var detach = false
-    @Flag(name: .long, help: "Use TLS, with a certificate authority that is created in DIR/tls.")
+    @Flag(name: .long, help: "Use TLS; other clients must trust the new authority, DIR/tls/ca.pem.")
     var tls = false
     @Option(
         name: .long,

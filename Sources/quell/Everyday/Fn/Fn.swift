@@ -295,7 +295,12 @@ struct FnBuild: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "build",
         abstract: "Compile or bundle a function and write an unsigned .qfn file.",
-        discussion: "EXAMPLE\n  quell fn build greet"
+        discussion: """
+            With --json, the result has name, digest, wasm_bytes, artifact_bytes, path and millis.
+
+            EXAMPLE
+              quell fn build greet
+            """
     )
     @OptionGroup var folder: FnFolder
 
@@ -337,6 +342,9 @@ struct FnTest: ParsableCommand {
         discussion: """
             Runs every request in fixtures/ under production limits, and every *.test.ts and \
             *.test.js file in the engine that nodes use. Exit code 1: a fixture or test failed.
+
+            With --json, the result has name, wasm_bytes, memory_bytes and fixtures, each with \
+            fixture, passed, problem, micros, response_bytes and peak_bytes.
 
             EXAMPLE
               quell fn test greet

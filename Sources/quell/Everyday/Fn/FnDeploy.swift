@@ -335,7 +335,13 @@ struct FnPublish: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "publish",
         abstract: "Build, test, sign and upload a version without activating it.",
-        discussion: "EXAMPLE\n  quell fn publish greet"
+        discussion: """
+            A .qfn file is uploaded without a local build or test, and signed only if it has no \
+            signature yet.
+
+            EXAMPLE
+              quell fn publish greet
+            """
     )
     @OptionGroup var folder: FnFolder
     @OptionGroup var options: DeployOptions
@@ -383,6 +389,12 @@ struct FnDeploy: ParsableCommand {
             With --watch, the command next runs a canary (10% unless --canary is given), and \
             promotes or ends it. Exit code 1: the canary was unhealthy. 75: it had too few calls, \
             or a node did not report.
+
+            With --json, the result has name, digest, generation, millis and nodes, each with name \
+            and state. A canary or shadow adds percent, and its digest as canary or shadow. A \
+            regional canary adds region. A refusal, a promoted shadow, --compare and --watch add \
+            outcome (promoted, unhealthy or inconclusive) and reason. The field accept has the \
+            value that a refusal offers for --accept.
 
             EXAMPLE
               quell fn deploy greet --json
@@ -568,6 +580,8 @@ struct FnRollback: ParsableCommand {
             refused it, the command needs --to. A deploy that fails before its upload leaves no \
             such trace, so never roll back because a deploy failed. To deactivate the first \
             version of a rule, use `quell fn rm`.
+
+            With --json, the result has the fields that `quell fn deploy --help` lists.
 
             EXAMPLE
               quell fn rollback greet

@@ -85,7 +85,13 @@ struct FnVersions: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "versions",
         abstract: "List published versions with their date, signer and description.",
-        discussion: "EXAMPLE\n  quell fn versions greet"
+        discussion: """
+            With --json, the result has versions, each with name, digest, version, published, \
+            signed_by, message and state (active, canary, shadow or kept).
+
+            EXAMPLE
+              quell fn versions greet
+            """
     )
     @Argument(help: "Name of a function. (default: all)")
     var name: String?
@@ -379,7 +385,13 @@ struct FnLogs: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs",
         abstract: "Show a function's recent log lines and failures from all nodes.",
-        discussion: "EXAMPLE\n  quell fn logs greet --follow"
+        discussion: """
+            With --json, the result has name and lines, each with node, at, line and the digest of \
+            the version that wrote it. With --follow, each line is one object.
+
+            EXAMPLE
+              quell fn logs greet --follow
+            """
     )
 
     /// What is shown once, however often a node says it.

@@ -55,6 +55,8 @@ struct FnCanary: ParsableCommand {
             fails, the active version handles the same request, unless the function can suppress. \
             If a majority of voters finds the canary broken, they roll it back automatically.
 
+            With --json, the result has the fields that `quell fn deploy --help` lists.
+
             EXAMPLE
               quell fn canary greet 50
             """
@@ -89,6 +91,8 @@ struct FnShadow: ParsableCommand {
         discussion: """
             The shadow's responses are compared with those of the active version and then \
             discarded, along with its writes. `quell fn status` shows the number of differences.
+
+            With --json, the result has the fields that `quell fn deploy --help` lists.
 
             EXAMPLE
               quell fn shadow check ./check
@@ -144,6 +148,8 @@ struct FnPromote: ParsableCommand {
             Exit code 1: nothing was changed, because the shadow allowed mail that the active \
             version denied, because the version is broken on some node or answered most calls \
             with 5xx, or because another activation is in progress. Cache nodes count too.
+
+            With --json, the result has the fields that `quell fn deploy --help` lists.
 
             EXAMPLE
               quell fn promote greet
