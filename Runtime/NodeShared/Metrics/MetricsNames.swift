@@ -1,33 +1,49 @@
 // Every metric of a node, declared here and nowhere else: quell_<module>_<noun>_<unit>.
 //
-// Docs/reference/metrics.md lists each metric with its help text and its alert. Tests compare that
-// page with these declarations and with a running node.
+// test_monitoring.py writes Docs/reference/metrics.md from this file and from the alert rules. Each
+// MARK is a section of that page. A metric that no alert reads needs a "No alert" comment.
 
 /// The names, as Prometheus sees them.
 enum MetricName: String, CaseIterable {
+    // MARK: Writes
+
     case acknowledge = "quell_write_acknowledge_seconds"
     case writeRefusals = "quell_write_refusals_total"
     case acknowledgments = "quell_write_acknowledged_total"
     case clicks = "quell_link_clicks_total"
     case owed = "quell_write_owed_changes"
+    // No alert: `quell_write_local_age_seconds` has one.
     case localCount = "quell_write_local_count"
     case localAge = "quell_write_local_age_seconds"
     case visible = "quell_write_visible_seconds"
     case unseen = "quell_write_unseen_seconds"
+
+    // MARK: Checks
+
     case checkAnswer = "quell_check_answer_seconds"
     case decisions = "quell_check_decisions_total"
     case leaseStaleness = "quell_lease_staleness_seconds"
+
+    // MARK: Storage
+
     case logCommit = "quell_log_commit_seconds"
+    // No alert: it measures traffic; divide by the number of commits for the batch size.
     case logRecords = "quell_log_records_total"
+    // No alert: `quell_state_checkpoint_lag_changes` has one.
     case checkpoint = "quell_state_checkpoint_seconds"
     case checkpointLag = "quell_state_checkpoint_lag_changes"
     case marks = "quell_state_marks_count"
+    // No alert: use the host's memory alert.
     case filter = "quell_state_filter_bytes"
+    // No alert: it affects only speed.
     case deniedFromMemory = "quell_state_memory_denials_total"
     case damaged = "quell_state_damaged_total"
     case failed = "quell_store_failed_state"
     case diskFree = "quell_store_free_bytes"
     case diskSize = "quell_store_disk_bytes"
+
+    // MARK: Worker threads and HTTP
+
     case loopLag = "quell_loop_lag_seconds"
     case overlay = "quell_loop_overlay_changes"
     case missed = "quell_loop_mailbox_full_total"
@@ -37,94 +53,162 @@ enum MetricName: String, CaseIterable {
     case crowded = "quell_loop_crowded_total"
     case overMemory = "quell_memory_refused_total"
     case turnedAway = "quell_loop_turned_away_total"
+    // No alert: use it for autoscaling; `QuellLoopsLate` reports overload.
     case busy = "quell_loop_busy_seconds_total"
+
+    // MARK: Tenants, TLS and reloads
+
+    // No alert: shows which tenant causes traffic or errors.
+    case responses = "quell_http_responses_total"
+    // No alert: it measures traffic.
+    case respCommands = "quell_resp_commands_total"
+    // No alert: anyone who reaches a port can raise it.
+    case refusedKeys = "quell_auth_refused_total"
+    // No alert: scanners cause failures on any public port.
+    case handshakes = "quell_tls_handshakes_total"
+    case keyExpiry = "quell_key_expiry_seconds"
+    case certificateExpiry = "quell_tls_expiry_seconds"
+    case certificatesFailed = "quell_tls_reload_failed_state"
+    case reloadFailed = "quell_config_reload_failed_state"
+    // No alert: the operator chooses when to restart.
+    case restartKeys = "quell_config_restart_keys"
+    // No alert: requests are not affected.
+    case droppedLines = "quell_access_log_dropped_total"
+    // No alert: `quell_dependency_failing_state` shows the cause.
+    case droppedLogLines = "quell_log_dropped_total"
+    case dependencyFailing = "quell_dependency_failing_state"
+    // No alert: the kernel reclaims mapped pages when it needs them.
+    case resident = "quell_process_resident_bytes"
+    // No alert: compare it with the memory limit of your machine or container.
+    case anonymous = "quell_process_anonymous_bytes"
+
+    // MARK: Cache nodes
+
+    // No alert: it measures traffic.
     case cacheHits = "quell_cache_hits_total"
+    // No alert: it measures traffic.
     case cacheMisses = "quell_cache_misses_total"
+    // No alert: it measures traffic.
     case cacheScanned = "quell_cache_scanned_total"
+    // No alert: after 0.5 s the check returns `unknown`, which `QuellChecksUnknown` counts.
     case cacheWaiting = "quell_cache_waiting_checks"
+    // No alert: `cache_memory` limits it.
     case cachePeople = "quell_cache_people_count"
-    case cacheGuests = "quell_cache_linked_nodes"
-    case siteNodes = "quell_site_linked_nodes"
-    case siteWrites = "quell_site_writes_total"
+    // No alert: their age has an alert.
     case outboxEntries = "quell_cache_outbox_entries"
     case outboxAge = "quell_cache_outbox_age_seconds"
     case outboxRefused = "quell_cache_outbox_refused_total"
-    case overdueRules = "quell_function_overdue_rules"
-    case keyExpiry = "quell_key_expiry_seconds"
+    // No alert: beyond 400, a cache node is refused and uses another upstream node.
+    case cacheGuests = "quell_cache_linked_nodes"
+    // No alert: beyond 200, a node is refused and uses another upstream node.
+    case siteNodes = "quell_site_linked_nodes"
+    // No alert: after a theft, it shows how much the site wrote.
+    case siteWrites = "quell_site_writes_total"
+
+    // MARK: Links, bounces and inbound mail
+
     case badTokens = "quell_token_invalid_total"
-    case mails = "quell_mail_recipients_total"
-    case milter = "quell_milter_messages_total"
     case hardBounces = "quell_bounce_hard_total"
     case senderRefusals = "quell_bounce_sender_refusals_total"
     case probations = "quell_bounce_probation_domains"
+    // No alert: it measures traffic; mail that Quell defers waits in your mail server's queue, so
+    // monitor that queue.
+    case mails = "quell_mail_recipients_total"
+    case milter = "quell_milter_messages_total"
+
+    // MARK: Replication
+
+    // No alert: `QuellPeerMissing` reports missing voters.
     case peersLinked = "quell_peer_linked_nodes"
     case peersMissing = "quell_peer_missing_nodes"
+    // No alert: a stuck peer is reported as missing.
     case peersDropped = "quell_peer_dropped_total"
     case peerFirsts = "quell_peer_first_changes_total"
     case peerRepeats = "quell_peer_repeated_changes_total"
     case peersMalformed = "quell_peer_malformed_total"
     case peerStrangers = "quell_peer_strangers_total"
+    case behind = "quell_peer_behind_changes"
+    case lacking = "quell_peer_lacking_changes"
+    // No alert: it measures traffic; `QuellSpreadStuck` reports missing acknowledgments.
+    case receipts = "quell_peer_receipts_total"
     case cloned = "quell_peer_cloned_state"
     case refusedRegisters = "quell_register_refused_total"
+
+    // MARK: Membership
+
+    // No alert: the rate falls as `quell_member_doubt_state` rises.
     case memberProbes = "quell_member_probes_total"
+    // No alert: a failure that matters makes this node suspect the member, which
+    // `quell_member_suspicions_total` counts.
     case memberProbesFailed = "quell_member_failed_probes_total"
+    // No alert: every restart of a member causes a suspicion; see `QuellNodeUnreachable` and
+    // `QuellNodeAccused`.
     case memberSuspicions = "quell_member_suspicions_total"
     case memberRefutations = "quell_member_refutations_total"
+    // No alert: `QuellNodeUnreachable` fires while a member stays unreachable.
     case memberDeaths = "quell_member_deaths_total"
     case memberRefused = "quell_member_refused_total"
+    // No alert: a suspicion is resolved within seconds.
     case memberSuspects = "quell_member_suspect_nodes"
     case memberUnreachable = "quell_member_unreachable_nodes"
     case memberUnstable = "quell_member_unstable_nodes"
     case memberDoubt = "quell_member_doubt_state"
+
+    // MARK: Repair and joining
+
     case repairDifferences = "quell_repair_differences_total"
+    // No alert: it measures traffic.
     case repairBytes = "quell_repair_bytes_total"
     case repairUnequal = "quell_repair_unequal_peers"
+    case repairCleanAge = "quell_repair_clean_age_seconds"
+    case joiningLeft = "quell_join_lacking_changes"
     case repairDamaged = "quell_repair_damaged_state"
     case clockOffset = "quell_clock_offset_seconds"
-    case repairCleanAge = "quell_repair_clean_age_seconds"
     case verifyAge = "quell_verify_age_seconds"
     case corruptionFound = "quell_verify_corruptions_total"
-    case joiningLeft = "quell_join_lacking_changes"
-    case behind = "quell_peer_behind_changes"
-    case lacking = "quell_peer_lacking_changes"
-    case receipts = "quell_peer_receipts_total"
+
+    // MARK: Functions
+
+    case functionEvents = "quell_function_events_total"
+    case overdueRules = "quell_function_overdue_rules"
     case functionCalls = "quell_function_calls_total"
     case functionFailures = "quell_function_failures_total"
-    case functionEvents = "quell_function_events_total"
+    case functionServerErrors = "quell_function_responses_5xx_total"
+    case functionPostponed = "quell_function_postponed_total"
+    case functionOverload = "quell_function_overload_total"
+    // No alert: a drained node runs them before it stops.
+    case departedCalls = "quell_function_departed_calls"
+    case functionDenied = "quell_function_denied_total"
+    // No alert: divide by calls for the mean; `quell_check_answer_seconds` has an alert.
     case functionTime = "quell_function_busy_seconds_total"
+    // No alert: this is normal, because a function cannot override a suppression.
     case functionOverruled = "quell_function_overruled_total"
     case functionMissing = "quell_function_missing_state"
     case functionGeneration = "quell_function_generation_state"
+    // No alert: it measures traffic.
     case functionCompared = "quell_function_compared_total"
+    // No alert: differences are expected; `quell fn status` shows them.
     case functionDiffering = "quell_function_differing_total"
     case functionLoosened = "quell_function_loosened_total"
-    case functionDenied = "quell_function_denied_total"
-    case functionPostponed = "quell_function_postponed_total"
-    case functionServerErrors = "quell_function_responses_5xx_total"
-    case functionOverload = "quell_function_overload_total"
-    case departedCalls = "quell_function_departed_calls"
     case functionReverted = "quell_function_reverted_state"
+
+    // MARK: Function state
+
     case keptBytes = "quell_function_kept_bytes"
     case keptLimit = "quell_function_kept_limit_bytes"
+    // No alert: `quell_function_kept_bytes` has an alert.
     case keptRecords = "quell_function_kept_records"
+    // No alert: the disk alerts cover it.
     case keptUnwritten = "quell_function_kept_unwritten_records"
+    // No alert: limited to 1 MiB per second to each node.
     case keptSent = "quell_function_kept_sent_bytes_total"
+    // No alert: `quell_peer_malformed_total` has an alert for invalid peer messages.
     case keptMalformed = "quell_function_kept_malformed_total"
     case keptAhead = "quell_function_kept_ahead_nodes"
     case counted = "quell_function_counted_total"
-    case responses = "quell_http_responses_total"
-    case respCommands = "quell_resp_commands_total"
-    case refusedKeys = "quell_auth_refused_total"
-    case handshakes = "quell_tls_handshakes_total"
-    case certificateExpiry = "quell_tls_expiry_seconds"
-    case certificatesFailed = "quell_tls_reload_failed_state"
-    case reloadFailed = "quell_config_reload_failed_state"
-    case restartKeys = "quell_config_restart_keys"
-    case droppedLines = "quell_access_log_dropped_total"
-    case droppedLogLines = "quell_log_dropped_total"
-    case dependencyFailing = "quell_dependency_failing_state"
-    case resident = "quell_process_resident_bytes"
-    case anonymous = "quell_process_anonymous_bytes"
+
+    // MARK: Node and backups
+
     case ready = "quell_node_ready_state"
     case writable = "quell_node_writable_state"
     case findings = "quell_health_findings_count"
@@ -337,7 +421,9 @@ enum MetricName: String, CaseIterable {
             "Checks that count messages, by outcome. Allowed: taken, known. Denied: spent "
                 + "(cap reached), full (no capacity), early (the node just started, or a clock is "
                 + "ahead)."
-        case .responses: "HTTP responses, by listener, status and tenant."
+        case .responses:
+            "HTTP responses, by listener, status and tenant. The tenant is empty unless a request "
+                + "to the public listener had a valid API key or link."
         case .respCommands: "RESP checks, writes and feed reads, by tenant."
         case .refusedKeys:
             "Requests whose key was refused, by listener and cause (invalid or forbidden)."
