@@ -17,7 +17,7 @@ tools=$(dirname "$(readlink -f "$(command -v swiftc)")")
 tests=(Tests/Conformance/Protocols/test_{bodies,errors,framing,resp,tracking}.py
     Tests/Conformance/Checks/test_prepare.py
     Tests/Conformance/Lists/test_{import_export,packed_lists}.py
-    Tests/Conformance/Functions/test_functions.py
+    Tests/Conformance/Functions/test_{functions,js_resets}.py
     Tests/Conformance/Functions/test_js_examples.py::test_role_accounts
     Tests/Conformance/Cluster/test_cluster.py::test_every_node_takes_and_denies
     Tests/Conformance/Cluster/test_cluster.py::test_import_reaches_every_node

@@ -91,9 +91,9 @@ import FunctionKit
             try run(instance, request, into: &response)
             return
         }
-        let instance = try taken()
+        var instance = try taken()
         let isShared = isolation == .warm && mayShare && tenant != 0 && tenant == lastTenant
-        if residentCalls > 0, !isShared { instance.restore(image) }
+        if residentCalls > 0, !isShared { try instance.reset(to: image) }
         lastTenant = tenant
         residentCalls += 1
         try run(instance, request, into: &response)

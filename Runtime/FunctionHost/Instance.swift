@@ -5,30 +5,6 @@
 // once.
 
 import CWasmtime
-import Glibc
-
-/// What a memory held, without its zeros, which are nearly all of it and mostly still there.
-struct MemoryImage {
-    /// What `quell_clear_memory` looks at in one step.
-    private static let blockBytes = 512
-
-    let bytesCount: Int
-    private(set) var parts: [(place: Int, bytes: [UInt8])] = []
-
-    init(_ memory: [UInt8]) {
-        bytesCount = memory.count
-        let zeros = [UInt8](repeating: 0, count: MemoryImage.blockBytes)
-        for place in stride(from: 0, to: memory.count, by: MemoryImage.blockBytes) {
-            let block = memory[place...].prefix(MemoryImage.blockBytes)
-            let isZero = unsafe block.withUnsafeBytes { bytes in
-                unsafe bytes.baseAddress.map { unsafe memcmp($0, zeros, bytes.count) == 0 } ?? true
-            }
-            if isZero { continue }
-            if parts.last.map({ $0.place + $0.bytes.count }) != place { parts.append((place, [])) }
-            parts[parts.count - 1].bytes += block
-        }
-    }
-}
 
 /// An instance; on the thread that made it.
 @safe struct Instance: ~Copyable {
@@ -40,6 +16,8 @@ struct MemoryImage {
     private let firstBytesCount: Int
     private let growing: wasmtime_memory_t?
     private let host: HostContext
+    /// Nil until the first reset, so an instance for one call costs nothing more.
+    private(set) var written: WrittenPages?
 
     /// Instantiates; `.unavailable` when the pool is empty.
     init(_ linkage: Linkage, _ limits: CallLimits) throws(CallFailure) {
@@ -81,7 +59,10 @@ struct MemoryImage {
         host = linkage.host
     }
 
-    deinit { unsafe wasmtime_store_delete(store) }
+    deinit {
+        written?.stop()
+        unsafe wasmtime_store_delete(store)
+    }
 
     /// The size of the memory now. Only the JavaScript engine's can grow.
     private var bytesCount: Int {
@@ -98,7 +79,8 @@ struct MemoryImage {
             unsafe wasmtime_error_delete(failed)
             throw .unavailable
         }
-        restore(image)
+        var part: Int = 0
+        unsafe image.restore(0..<bytesCount, of: base, part: &part)
     }
 
     /// A copy of a part of the memory; shorter or empty where the memory ends.
@@ -121,16 +103,12 @@ struct MemoryImage {
     }
 
     /// Puts back a copy, and clears whatever the memory has grown by since.
-    func restore(_ image: MemoryImage) {
+    mutating func reset(to image: MemoryImage) throws(CallFailure) {
         let bytesCount = bytesCount
         precondition(image.bytesCount <= bytesCount, "the image is of another module")
-        var end = 0
-        for (place, bytes) in image.parts {
-            unsafe quell_clear_memory(base + end, place - end)
-            unsafe (base + place).update(from: bytes, count: bytes.count)
-            end = place + bytes.count
-        }
-        unsafe quell_clear_memory(base + end, bytesCount - end)
+        if written == nil { written = unsafe WrittenPages(base) }
+        guard let written else { throw .unavailable }
+        written.reset(to: image, bytesCount: bytesCount)
     }
 
     /// One request through the window.
@@ -147,6 +125,8 @@ struct MemoryImage {
         _ values: UnsafeMutablePointer<wasmtime_val_raw_t>,
         into response: inout [UInt8]
     ) throws(CallFailure) {
+        unsafe quell_written_enter(written?.notes)
+        defer { quell_written_enter(nil) }
         unsafe request.withUnsafeBufferPointer { bytes in
             guard let start = bytes.baseAddress else { return }
             unsafe (base + window.request).update(from: start, count: bytes.count)

@@ -218,6 +218,26 @@ const char *quell_wasmtime_open(const char *path);
 /* Makes zeros of a guest's memory, whose bytes are a multiple of 512. */
 void quell_clear_memory(uint8_t *memory, size_t bytes);
 
+/* The written pages of one memory (written.c), for one thread. Beyond either bound a watch ends. */
+typedef struct quell_written quell_written;
+enum {
+    /* Faults in one call; each takes up to 10 microseconds of its deadline. */
+    QUELL_WRITTEN_FAULTS = 96,
+    /* Runs of writable pages in the process; each adds two of the 65,530 mappings it may have. */
+    QUELL_WRITTEN_RUNS = 8192,
+};
+/* Only once the engine exists. The caller frees the result. */
+quell_written *quell_written_new(uint8_t *base);
+/* Before this thread writes to the memory or runs its guest, and with NULL afterwards. */
+void quell_written_enter(quell_written *it);
+/* Makes the pages read-only that are not noted. The memory must equal its image. */
+void quell_written_watch(quell_written *it, size_t bytes, bool keeps_notes);
+void quell_written_stop(quell_written *it);
+/* The bytes that are watched; 0 once the watch has ended, when any page may have changed. */
+size_t quell_written_watched(const quell_written *it);
+/* Moves `start` to the next run of noted pages and returns its end, or the memory's. */
+size_t quell_written_next(const quell_written *it, size_t *start);
+
 #ifdef __cplusplus
 }
 #endif
