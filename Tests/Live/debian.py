@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 
+from certificates import Authority
 from cluster import DEADLINE, ROOT, eventually
 from namespaces import Namespaces, run
 
@@ -110,10 +111,20 @@ class Debians:
     def __getitem__(self, name):
         return self.machines[name]
 
-    def follow(self, section, number=None):
+    def issue_certificates(self):
+        """Gives each machine `cert.pem` and `key.pem` from an authority that all of them trust."""
+        authority = Authority(self.folder)
+        for name, machine in self.machines.items():
+            issued = authority.issue(name, f"{name}.example.com", "unsubscribe.example.com")
+            shutil.copy(issued.cert, machine.folder / "srv" / "cert.pem")
+            shutil.copy(issued.key, machine.folder / "srv" / "key.pem")
+            shutil.copy(authority.file, machine.folder / "usr/local/share/ca-certificates/ca.crt")
+            machine.ok("update-ca-certificates")
+
+    def follow(self, section, number=None, url=None, on="n1"):
         """Types what a section of deploy.md or change-nodes.md prints, all of it or one block.
 
-        `n2$ ` names the machine, `$ ` is the first one.
+        `n2$ ` names the machine, `$ ` is the machine `on`. `url` replaces the URL of n1.
         """
         said = []
         page = "".join((ROOT / "Docs" / "operating" / name).read_text()
@@ -121,9 +132,11 @@ class Debians:
         part = page.split(f"\n## {section}\n")[1].split("\n## ")[0]
         blocks = re.findall(r"```console\n(.*?)```", part, re.S)
         assert blocks, section
+        if url:
+            blocks = [block.replace("https://n1.example.com:8100", url) for block in blocks]
         for block in blocks if number is None else [blocks[number]]:
             for name, command in re.findall(r"(?m)^(n\d)?\$ ((?:.*\\\n)*.*)$", block):
-                said.append(self[name or "n1"].type(command))
+                said.append(self[name or on].type(command))
         return said
 
     def close(self):

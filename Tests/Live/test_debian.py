@@ -38,17 +38,17 @@ def machines(tmp_path_factory, full):
         made.close()
 
 
-def clicked(machine, link, host="127.0.0.1"):
+def clicked(machine, link, url="http://127.0.0.1:8100"):
     """Allowed before the click, denied after it; the link leads to a node and not to a balancer."""
-    link = re.sub("https://[^/]+", f"http://{host}:8100", link)
+    link = re.sub("https://[^/]+", url, link)
     text = machine.type(CLICK.format(link=link))
     return re.search(r"(?s)^allow\t.*You are unsubscribed.*^deny\t.*^exit 1", text, re.M)
 
 
 def ready(machine):
     """Waits for its node."""
-    eventually(lambda: machine.run("curl -fs http://127.0.0.1:8101/readyz").returncode == 0,
-               f"{machine.name} is ready", every=0.1)
+    probe = "curl -fs http://127.0.0.1:8101/readyz || curl -fsk https://127.0.0.1:8101/readyz"
+    eventually(lambda: machine.run(probe).returncode == 0, f"{machine.name} is ready", every=0.1)
 
 
 def test_the_tarball_as_a_normal_user(machines, figure):
@@ -81,8 +81,8 @@ def test_install(machines, figure):
     first = machines["n1"]
     assert first.run("command -v swift || ls -d /opt/swift").returncode != 0
     begun = time.monotonic()
-    machines.follow("Install a single node", 0)
-    link = machines.follow("Install a single node", 1)[-1].splitlines()[0]
+    machines.follow("Install a single node")
+    link = machines.follow("Create a tenant", url="127.0.0.1:8100")[-1].splitlines()[0]
     ready(first)
     assert clicked(first, link)
     figure(f"installed and clicked in {time.monotonic() - begun:.1f} s")
@@ -97,15 +97,16 @@ def test_install(machines, figure):
 def test_three_nodes_and_one_more(machines, figure):
     """The cluster of the page; then a fourth node, a lost disk, and what operators type daily."""
     begun = time.monotonic()
+    machines.issue_certificates()
     for name in ("n1", "n2", "n3", "n4"):
-        machines[name].ok("apt-get install -y ./quell_*.deb")
-    machines.follow("Deploy three nodes")
+        machines.follow("Deploy with TLS", 0, on=name)
+    machines.follow("Deploy with TLS", 1)
     first = machines["n1"]
     eventually(lambda: first.run("sudo quell tenant list").returncode == 0, "founded", every=0.2)
-    link = machines.follow("Install a single node", 1)[-1].splitlines()[0]
+    link = machines.follow("Create a tenant")[-1].splitlines()[0]
     for name in ("n1", "n2", "n3"):
         ready(machines[name])
-    assert clicked(first, link, "n3.example.com")
+    assert clicked(first, link, "https://n3.example.com:8100")
     figure(f"three nodes installed and clicked in {time.monotonic() - begun:.1f} s")
 
     machines.follow("Add a node")
@@ -137,7 +138,8 @@ def test_two_balancers_with_one_address(machines, figure):
     haproxy = (shipped / "haproxy.cfg").read_text()
     for at in range(3):
         assert f"10.0.0.{at + 1}:8100" in haproxy
-        haproxy = haproxy.replace(f"10.0.0.{at + 1}:8100", f"{network.host(at)}:8100")
+        haproxy = haproxy.replace(
+            f"10.0.0.{at + 1}:8100", f"{network.host(at)}:8100 ssl verify none")
     keepalived = (shipped / "keepalived.conf").read_text().replace("10.0.0.100", shared)
     assert shared in keepalived
     second = keepalived.replace("state MASTER", "state BACKUP").replace(

@@ -18,6 +18,7 @@ from certificates import Authority
 from cluster import (
     BINARY, DEADLINE, ROOT, background, call, eventually, exchange, free_block, is_heard, quell)
 from configured import ACME, CHECK, Configured, listening
+from journey import section
 from quell_client import Client
 
 pytestmark = pytest.mark.integration
@@ -43,10 +44,10 @@ def need(*programs):
 
 def start_as_printed(folder, authority, stack):
     """Runs the page's `quell init` commands with loopback addresses, and starts the nodes."""
-    page = (ROOT / "Docs" / "operating" / "deploy.md").read_text()
-    section = page.split("\n## Deploy with TLS\n")[1].split("\n## ")[0].replace("\\\n", "")
+    text = (section("operating/deploy.md", "Deploy with TLS")
+            + section("operating/change-nodes.md", "Add a cache node")).replace("\\\n", "")
     nodes = {}
-    for name, command in re.findall(r"(?m)^(\w+)\$ sudo quell (init .*)$", section):
+    for name, command in re.findall(r"(?m)^(\w+)\$ sudo quell (init .*)$", text):
         home, issued = folder / name, authority.issue(name, HOSTS[name])
         (home / "keys").mkdir(parents=True)
         if nodes:

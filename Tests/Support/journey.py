@@ -55,6 +55,7 @@ class Installation:
         self.admin = f"QUELL_ADMIN_URL={admin} QUELL_ADMIN_KEY={self.admin_key}"
         self.replacements = {
             "127.0.0.1:8100": http, "127.0.0.1:8101": admin,
+            **{f"https://n{number}.example.com:8100": http for number in (1, 2, 3)},
             "/usr/share/doc/quell": shlex.quote(str(ROOT)),
             **{path: f"{folder}{path}" for path in ("/etc/", "/mnt/", "/var/lib/")}}
         self.node = Node(self, {
@@ -109,9 +110,7 @@ class Installation:
 
     def add_starter_tenant(self) -> None:
         """Creates `acme` as the deployment guide does; the shell then uses `app.key`."""
-        for command, shown in steps("operating/deploy.md", "Install a single node"):
-            if not command.startswith(("sudo apt", "sudo quell init", "sudo systemctl")):
-                self.type(command, shown)
+        self.follow("operating/deploy.md", "Create a tenant")
         self.api_key = (self.folder / "app.key").read_text().strip()
         self.node.wait_ready()
 

@@ -18,8 +18,7 @@ NEEDS_TENANT = re.compile(
 
 def test_from_install_to_production(tmp_path: Path) -> None:
     with installed(tmp_path) as site:
-        site.replacements |= {"-o quell -g quell ": ""} | {
-            f"https://n{number}.example.com:8100": site.node.http for number in (1, 2, 3)}
+        site.replacements |= {"-o quell -g quell ": ""}
         site.add_starter_tenant()
         site.follow("concepts/data-model.md")
         (tmp_path / "unsubscribed.csv").write_text("email,reason\nbob@example.com,unsubscribe\n")
@@ -55,6 +54,14 @@ def test_from_install_to_production(tmp_path: Path) -> None:
         site.follow("operating/monitoring.md")
         site.type(steps("operating/monitoring.md")[-1][0])
         assert "Unsubscribing works" in next(tmp_path.glob("var/**/status.html")).read_text()
+
+
+def test_each_page_of_the_path_links_to_the_next() -> None:
+    pages = re.findall(r"(?m)^\d\. \[.*?\]\((.*?)\)", section("README.md"))
+    assert len(pages) == 6
+    for page, following in zip(pages, pages[1:], strict=False):
+        links = re.findall(r"Next\b[^[]*\[[^]]+\]\(([^)#]+)", section(page))
+        assert Path(following).name in [Path(link).name for link in links], page
 
 
 def test_guides_name_the_tenant() -> None:
