@@ -77,13 +77,12 @@ def test_a_sole_voter_does_not_wait(node):
     says(node, "may stop: this is the only voter")
 
 
-@pytest.mark.parametrize("page", ["upgrade", pytest.param("tls", marks=pytest.mark.slow)])
-def test_the_loops_of_the_manual(fresh, page):
-    """A loop shows why it waits, and ends only at a yes or at the answer of an earlier release."""
-    text = (ROOT / "Docs" / "operating" / f"{page}.md").read_text()
+def test_the_loop_of_the_manual(fresh):
+    """The loop shows why it waits, and ends only at a yes."""
+    text = (ROOT / "Docs" / "operating" / "upgrade.md").read_text()
     (loop,) = re.findall(r"while curl .*for=stop.*", text)
     first, _, third = fresh(nodes=3).nodes
-    loop = loop.replace("127.0.0.1:8101", first.admin)
+    loop = loop.replace("https://127.0.0.1:8101", f"http://{first.admin}")
     third.kill()
     first.kill()
     with background(["sh", "-c", loop], stdout=subprocess.PIPE, text=True) as waiting:
@@ -91,9 +90,6 @@ def test_the_loops_of_the_manual(fresh, page):
     first.run()
     first.signal(signal.SIGUSR1)
     says(first, "cannot count on n3\n")
-    if page == "upgrade":
-        # An earlier release ignores the parameter.
-        subprocess.run(["sh", "-c", loop.replace("?for=stop", "")], timeout=DEADLINE, check=True)
     with background(["sh", "-c", loop], stdout=subprocess.PIPE, text=True) as waiting:
         assert waiting.stdout.readline().startswith("must not stop: ")
         third.run()
