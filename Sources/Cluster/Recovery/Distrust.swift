@@ -1,7 +1,7 @@
 // The states in which a node or its voters are not trusted, and the exit from each.
 //
 // The log, `quell doctor` and `quell recover` all take their advice from here, and the simulator
-// follows it. Docs/operating/recovery.md has the same table.
+// follows it.
 
 /// A state of distrust, and what ends it.
 package struct Distrust: Equatable, Sendable {
