@@ -1,37 +1,29 @@
 // `quell export --addresses LIST`: the active suppressions as CSV, with addresses for hashes.
 //
-//     export ──► active records by hash, in memory ──┐
-//     list ──► 10,000 addresses ──► /v1/people ──────┴──► a row for each address and record
+//     export ──► the fields of each active record ──┐
+//     list ──► 10,000 addresses ──► /v1/people ─────┴──► AddressJoin ──► standard output
 //
-// The list is streamed, because it is usually much longer than the export. Removed and expired
-// suppressions are left out: the system that imports this file takes every row for an opt-out.
+// Removed and expired suppressions are left out: the system that imports this file takes every row
+// for an opt-out.
 
 import Client
 import ClientBulk
 package import CommandSupport
-import Foundation
+import Wire
 
 /// Joins an export with the user's own list.
 package struct AddressExport: ~Copyable {
-    /// The active records of one recipient or domain.
-    private struct Entry {
-        var records: [ExportedRecord] = []
-        /// The spellings whose rows are written, so that a repeated address is written once.
-        var written: Set<String> = []
-    }
-
     private let file: String
     private let includesExceptions: Bool
     private var omittedExceptionCount: Int = 0
     private var reader: ListReader
-    private var entries: [String: Entry] = [:]
+    private var join: AddressJoin = AddressJoin()
+    private var domains: [UInt128: String] = [:]
     private var hasUnreadableRecord: Bool = false
-    private var addressCount: Int = 0
     private var rejectedCount: Int = 0
-    private var rowCount: Int = 0
-    private var bracketedCount: Int = 0
-    /// Rows for a second reading of an ambiguous address.
-    private var respelledCount: Int = 0
+    private var outline: JSONOutline = JSONOutline()
+    /// The row of the current record, without its address.
+    private var fields: [UInt8] = []
 
     /// Opens the list, so that a wrong path is reported before the export starts.
     package init(file: String, column: String?, includesExceptions: Bool) throws(Failure) {
@@ -50,17 +42,38 @@ package struct AddressExport: ~Copyable {
 
     /// Takes whole lines of the export.
     package mutating func take(_ lines: [UInt8]) {
-        for line in lines.split(separator: 0x0A) {
-            guard let record = ExportedRecord(line: Array(line)) else {
-                hasUnreadableRecord = true
-                continue
-            }
-            if record.overrides != nil, !includesExceptions {
-                omittedExceptionCount += 1
-            } else if record.isSuppressed || record.overrides != nil {
-                entries[record.hash, default: Entry()].records.append(record)
-            }
+        lines.forEachLine { take(line: $0) }
+    }
+
+    private mutating func take(line: Span<UInt8>) {
+        let record: RecordMembers? = outline.read(line) ? RecordMembers(outline, line) : nil
+        guard let record, let hash = record.hash, record.reason != nil,
+            let isSuppressed = record.isSuppressed
+        else { return hasUnreadableRecord = true }
+        if record.isException, !includesExceptions { return omittedExceptionCount += 1 }
+        guard isSuppressed || record.isException else { return }
+        fields.removeAll(keepingCapacity: true)
+        fields.append(field: record.stream, of: line)
+        fields.append(field: record.topic, of: line)
+        fields.append(field: record.reason, of: line)
+        fields.append(field: record.since, of: line)
+        fields.append(field: record.until, of: line)
+        fields.append(field: record.ref, of: line)
+        var overridden: [UInt8] = []
+        if record.isException {
+            fields.append(field: record.overriddenStream, of: line)
+            fields.append(field: record.overriddenReason, of: line)
+            overridden.append(field: record.overriddenStream, of: line)
+            overridden += ",*".utf8
+            overridden.append(field: record.overriddenReason, of: line)
+            overridden += ",".utf8
+        } else if includesExceptions {
+            fields += ",,".utf8
         }
+        fields.append(0x0A)
+        if let domain = record.domain?.string(in: line) { domains[hash] = domain }
+        let isRule: Bool = record.domain != nil
+        join.add(hash: hash, fields: fields, overridden: overridden, isDomainRule: isRule)
     }
 
     /// Writes the CSV to standard output and the counts to standard error.
@@ -71,17 +84,25 @@ package struct AddressExport: ~Copyable {
         guard !hasUnreadableRecord else {
             throw Failure(.internal, "the export has rows that this version of quell cannot read")
         }
-        do throws(Failure) { try join(nodes) } catch {
-            guard addressCount > 0 else { throw error }
-            throw Failure(error.code, "\(error); the output is incomplete")
+        var failure: Failure?
+        do throws(Failure) { try readList(nodes) } catch { failure = error }
+        guard join.addressCount > 0 else {
+            throw failure ?? Failure(.usage, "\(file) contains no address")
         }
-        guard addressCount > 0 else { throw Failure(.usage, "\(file) contains no address") }
+        do throws(Failure) {
+            let header: String =
+                "email,stream,topic,reason,since,until,ref"
+                + (includesExceptions ? ",overrides_stream,overrides_reason\n" : "\n")
+            try Terminal.write(lines: Array(header.utf8))
+            try join.finish(Terminal.write(lines:))
+        } catch { failure = error }
+        if let failure { throw Failure(failure.code, "\(failure); the output is incomplete") }
         report()
         if rejectedCount > 0 {
             let rows: String = Terminal.count(rejectedCount, "row")
             throw Failure(.rejectedRows, "\(file): \(rows) could not be read")
         }
-        if rowCount == 0, !entries.isEmpty {
+        if join.counts.rows == 0, join.counts.hashes > 0 {
             throw Failure(
                 .rejectedRows,
                 "\(file): none of its addresses matches a suppression; "
@@ -90,79 +111,45 @@ package struct AddressExport: ~Copyable {
         }
     }
 
-    private mutating func join(_ nodes: Endpoints) throws(Failure) {
+    private mutating func readList(_ nodes: Endpoints) throws(Failure) {
         while true {
             let piece: ListPiece?
             do throws(ListFault) { piece = try reader.next() } catch {
-                throw Failure(addressCount == 0 ? .usage : .rejectedRows, error.description)
+                throw Failure(join.addressCount == 0 ? .usage : .rejectedRows, error.description)
             }
             guard let piece else { return }
             for row in piece.rejected { note("\(file):\(row.line): \(row.why)") }
             rejectedCount += piece.rejected.count
             let all: [String] = piece.audience.flatMap(\.spellings)
-            let firsts: Set<String> = Set(piece.audience.compactMap(\.spellings.first))
+            let firsts: Set<String>? =
+                all.count == piece.audience.count
+                ? nil : Set(piece.audience.compactMap(\.spellings.first))
             for first in stride(from: 0, to: all.count, by: ClientLimits.batchAddressesCount) {
                 let batch: [String] = Array(all[first...].prefix(ClientLimits.batchAddressesCount))
                 let hashes: [[String]] = try nodes.call { client throws(ClientError) in
                     try client.hashes(batch)
                 }
-                try write(batch, hashes, firstReadings: firsts)
-            }
-        }
-    }
-
-    private mutating func write(
-        _ addresses: [String],
-        _ hashes: [[String]],
-        firstReadings: Set<String>
-    ) throws(Failure) {
-        let header: String =
-            "email,stream,topic,reason,since,until,ref"
-            + (includesExceptions ? ",overrides_stream,overrides_reason\n" : "\n")
-        var text: String = addressCount == 0 ? header : ""
-        addressCount += addresses.count
-        for (address, hashes) in zip(addresses, hashes) {
-            let rules: [ExportedRecord] = hashes.dropFirst().flatMap { entries[$0]?.records ?? [] }
-            for hash in hashes where entries[hash]?.written.insert(address).inserted == true {
-                for record in entries[hash]?.records ?? [] {
-                    // A domain rule's row is imported into the recipient's own record. No
-                    // exception applies to the rule, so none may apply to that record.
-                    if rules.contains(where: record.wouldOverride) { continue }
-                    var fields: [String?] = [
-                        record.stream, record.topic, record.reason, record.since, record.until,
-                        record.ref,
-                    ]
-                    if includesExceptions {
-                        fields += [record.overrides?.stream, record.overrides?.reason]
-                    }
-                    text += CSVText.address(address)
-                    for field in fields { text += "," + CSVText.field(field ?? "") }
-                    text += "\n"
-                    rowCount += 1
-                    if CSVText.isFormula(address) { bracketedCount += 1 }
-                    if !firstReadings.contains(address) { respelledCount += 1 }
+                for (address, hashes) in zip(batch, hashes) {
+                    let isRespelled: Bool = firsts?.contains(address) == false
+                    join.add(address: address, hashes: hashes, isRespelled: isRespelled)
                 }
             }
         }
-        do {
-            try FileHandle.standardOutput.write(contentsOf: Data(Terminal.escaped(text).utf8))
-        } catch { throw Failure(.configuration, "standard output cannot be written") }
     }
 
     private func report() {
-        let domains: [String] = entries.values.compactMap { $0.records.compactMap(\.domain).first }
-        let people: [Entry] = entries.values.filter { $0.records.allSatisfy { $0.domain == nil } }
-        let unmatched: Int = people.count { $0.written.isEmpty }
+        let counts: AddressJoin.Counts = join.counts
+        let unmatched: Int = counts.recipients - counts.matchedRecipients
         note(
-            "\(Terminal.count(rowCount, "row")) written; \(people.count - unmatched) of "
-                + "\(Terminal.count(people.count, "suppressed recipient")) matched, "
+            "\(Terminal.count(counts.rows, "row")) written; \(counts.matchedRecipients) of "
+                + "\(Terminal.count(counts.recipients, "suppressed recipient")) matched, "
                 + "\(Terminal.count(unmatched, "is", "are")) not in \(file)"
         )
         UnnamedRecipients.warn(count: unmatched)
         if !domains.isEmpty {
             note(
                 "domain rules have rows only for the addresses in the list; also block "
-                    + domains.sorted().joined(separator: ", ")
+                    + domains.values.sorted().joined(separator: ", ")
             )
         }
         if omittedExceptionCount > 0 {
@@ -172,19 +159,71 @@ package struct AddressExport: ~Copyable {
                     + "suppressed; to move to another Quell cluster, pass --include exceptions"
             )
         }
-        if respelledCount > 0 {
+        if counts.respelledRows > 0 {
             note(
-                Terminal.count(respelledCount, "row is", "rows are")
+                Terminal.count(counts.respelledRows, "row is", "rows are")
                     + " for a second reading of an ambiguous address in "
                     + "\(file), such as bob@ for -bob@; the address in each row is suppressed"
             )
         }
-        if bracketedCount > 0 {
+        if counts.bracketedRows > 0 {
             note(
-                Terminal.count(bracketedCount, "row has its", "rows have their")
+                Terminal.count(counts.bracketedRows, "row has its", "rows have their")
                     + " address in <angle brackets>, because a "
                     + "spreadsheet would read it as a formula"
             )
+        }
+    }
+}
+
+/// Where the members of an exported record are; a text is nil unless its value is a string.
+private struct RecordMembers {
+    var hash: UInt128?
+    var isSuppressed: Bool?
+    /// An exception that is in effect.
+    var isException: Bool = false
+    var stream: JSONOutline.Item?
+    var topic: JSONOutline.Item?
+    var reason: JSONOutline.Item?
+    var since: JSONOutline.Item?
+    var until: JSONOutline.Item?
+    var ref: JSONOutline.Item?
+    var domain: JSONOutline.Item?
+    var overriddenStream: JSONOutline.Item?
+    var overriddenReason: JSONOutline.Item?
+
+    init(_ outline: JSONOutline, _ line: Span<UInt8>) {
+        for item in outline.items where item.depth == 1 {
+            if item.kind == .yes || item.kind == .no {
+                if item.isNamed("suppressed", in: line) { isSuppressed = item.kind == .yes }
+                if item.isNamed("active", in: line) { isException = item.kind == .yes }
+            }
+            guard item.isString else { continue }
+            if item.isNamed("recipient", in: line) {
+                hash = UInt128(hash: line.extracting(item.value))
+            }
+            if item.isNamed("stream", in: line) { stream = item }
+            if item.isNamed("topic", in: line) { topic = item }
+            if item.isNamed("reason", in: line) { reason = item }
+            if item.isNamed("since", in: line) { since = item }
+            if item.isNamed("until", in: line) { until = item }
+            if item.isNamed("ref", in: line) { ref = item }
+            if item.isNamed("domain", in: line) { domain = item }
+            if item.isNamed("overrides_stream", in: line) { overriddenStream = item }
+            if item.isNamed("overrides_reason", in: line) { overriddenReason = item }
+        }
+    }
+}
+
+extension [UInt8] {
+    /// Appends a comma, and a string of the line as a field of a CSV.
+    fileprivate mutating func append(field: JSONOutline.Item?, of line: Span<UInt8>) {
+        append(UInt8(ascii: ","))
+        guard let field else { return }
+        if field.kind == .plain, CSVText.isPlain(line.extracting(field.value)) {
+            append(line.extracting(field.value))
+        } else {
+            self += CSVText.field(field.string(in: line) ?? "").utf8
         }
     }
 }

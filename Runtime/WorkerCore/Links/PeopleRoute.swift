@@ -104,7 +104,7 @@ extension HTTPAnswer {
             json.beginArray()
             for person in people {
                 if let person = person?.own {
-                    json.string(hexText(person.high) + hexText(person.low))
+                    json.hex(high: person.high, low: person.low)
                 } else {
                     json.null()
                 }
@@ -116,7 +116,7 @@ extension HTTPAnswer {
                 for person in people {
                     json.beginArray()
                     if let hash = person?.domain {
-                        json.string(hexText(hash.high) + hexText(hash.low))
+                        json.hex(high: hash.high, low: hash.low)
                     }
                     json.endArray()
                 }
