@@ -90,7 +90,8 @@ extension JSONWriter {
     /// A row as one object.
     public mutating func exportRow(_ row: ExportRow) {
         beginObject()
-        field("recipient", hexText(row.recipient.high) + hexText(row.recipient.low))
+        key("recipient")
+        hex(high: row.recipient.high, low: row.recipient.low)
         members(ofRecord: row)
         if let (millis, isImport) = row.latest {
             key("latest")

@@ -104,9 +104,13 @@ struct JSONReader: Sendable {
             return batch.append(bytes.extracting(place), line: line)
         }
         do throws(RowFault) {
+            if let cells = row.exported(bytes.extracting(range), people.states) {
+                return try people.read(cells, line: line, into: &batch)
+            }
             let (value, isWestern): (JSONValue, Bool) = try row.value(bytes.extracting(range))
             let nested: [JSONValue]? = people.isAudience ? nil : NestedRecords.rows(of: value)
             read(nested ?? [value], isWestern: isWestern, line, &batch)
+            row.learnShape(of: value, bytes.extracting(range), people.states.options)
         } catch {
             guard case .json(.tooLarge) = error else { return batch.refuse(error, line: line) }
             readOversized(bytes.extracting(range), error, line, &batch)

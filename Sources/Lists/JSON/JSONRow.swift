@@ -16,6 +16,8 @@ struct JSONRow: Sendable {
         let rank: Int
         /// The object that it stands in, by number.
         var object = 0
+        /// Its number in that object; nil for a text that is no member's as it stands.
+        var member: Int?
     }
 
     private struct Meaning {
@@ -47,6 +49,7 @@ struct JSONRow: Sendable {
     private var stateMembers: JSONStates
     /// What members were found to mean; lists repeat their names.
     private var meanings: [String: Meaning?] = [:]
+    private var shapes: ExportShapes = ExportShapes()
     /// The member of the first address.
     private(set) var addressName: String?
     /// Whether the rows name their own streams and topics; nil until one has an address.
@@ -78,6 +81,36 @@ struct JSONRow: Sendable {
             AddressCell.isPlain(bytes.extracting(start..<at))
         else { return nil }
         return start..<at
+    }
+
+    /// The cells of a row of an export whose shape is known; nil for every other.
+    mutating func exported(_ bytes: Span<UInt8>, _ states: ListStates) -> RowCells? {
+        guard shapes.read(bytes, states, into: &cells) else { return nil }
+        cells.hasScope = hasScopes == true
+        return cells
+    }
+
+    /// Remembers the shape of the row that `read` has just read, if it is one of an export.
+    mutating func learnShape(of row: JSONValue, _ bytes: Span<UInt8>, _ options: ListOptions) {
+        guard picks[.key] != nil, addresses.count < 2, attributeColumns.isEmpty,
+            options.ignoredColumns.isEmpty, options.conditions.isEmpty, let members = row.members
+        else { return }
+        shapes.learn(bytes) { [cells, picks, stateMembers] addresses in
+            var shape: ExportShape = ExportShape(
+                isVerbatim: cells.isVerbatim,
+                isLatestImport: cells.isLatestImport,
+                hasOptOutDate: cells.hasOptOutDate
+            )
+            for (role, pick) in picks {
+                guard let member = pick.member else { return nil }
+                shape.cells.append((role, member))
+            }
+            for (number, member) in members.enumerated() where !addresses.contains(number) {
+                guard let known = stateMembers.columns[member.name] else { return nil }
+                if let column = known { shape.states.append((column, number)) }
+            }
+            return shape
+        }
     }
 
     /// Reads the cells of a row; `isWestern` says that its bytes were not UTF-8.
@@ -184,9 +217,10 @@ struct JSONRow: Sendable {
             picks[.ref] = Pick(text: "@" + domain, rank: 0)
         }
         if picks[.digest] != nil,
-            let latest = members.first(where: { $0.name == "latest" })?.value.string
+            let at = members.firstIndex(where: { $0.name == "latest" }),
+            let latest = members[at].value.string
         {
-            picks[.latest] = Pick(text: latest, rank: 0)
+            picks[.latest] = Pick(text: latest, rank: 0, member: at)
             cells.isLatestImport = members.contains {
                 $0.name == "latest_is_import" && $0.value.bool == true
             }
@@ -261,7 +295,7 @@ struct JSONRow: Sendable {
     private mutating func pick(_ members: [JSONMember], level: Int) {
         objects += 1
         let object = objects
-        for member in members {
+        for (number, member) in members.enumerated() {
             if case .object(let inner) = member.value {
                 if level < 2 { pick(inner, level: level + 1) }
                 continue
@@ -280,7 +314,8 @@ struct JSONRow: Sendable {
                 continue
             }
             if let known {
-                let pick = Pick(text: text, rank: known.rank + 10 * level, object: object)
+                let rank: Int = known.rank + 10 * level
+                let pick = Pick(text: text, rank: rank, object: object, member: number)
                 if known.role == .address { addresses.append(pick) }
                 take(known.role, pick, member.name)
             } else if CSVTable.kind(text.utf8.span, 0..<text.utf8.count) == .address {

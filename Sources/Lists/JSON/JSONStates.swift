@@ -17,7 +17,7 @@ struct JSONStates: Sendable {
     }
 
     /// The column of each path that was seen; nil for one that does not matter.
-    private var columns: [String: Int?] = [:]
+    private(set) var columns: [String: Int?] = [:]
     /// The columns that conditions name, by their names in lower case.
     private var selected: [String: Int] = [:]
 
