@@ -86,17 +86,23 @@ package struct HistoryRoute {
     }
 
     /// Writes `history` and the members about its extent into an open object.
+    ///
+    /// A caller that has read the subject's own records in this turn passes them as `records`.
     func history(
         of subject: RecordSubject,
+        records: RecipientRecords? = nil,
         _ tenant: KnownTenant,
         proves: Bool
     ) throws -> (inout JSONWriter) -> Void {
         var missing = MissingHistory()
-        var (all, fromMillis) = try happenings(of: subject.person, subject.rule, &missing)
-        var hashes: [Person] = [subject.person]
+        let now: Instant = worker.now()
+        let own: RecipientRecords = try records ?? worker.view.records(of: subject.person, now: now)
+        var (all, fromMillis) = try happenings(of: subject.person, own, subject.rule, &missing)
+        var stored: [KeyedMark] = own.records
         if let domain = subject.addressDomain {
-            all += try happenings(of: domain.person, domain, &missing).0
-            hashes.append(domain.person)
+            let rules: RecipientRecords = try worker.view.records(of: domain.person, now: now)
+            all += try happenings(of: domain.person, rules, domain, &missing).0
+            stored += rules.records
         }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
         if missing.isTruncated { fromMillis = nil }
@@ -104,12 +110,9 @@ package struct HistoryRoute {
         let names: [TagHash: [String]] = try worker.names(of: tags, tenant.id)
         for at in all.indices { all[at].tags = all[at].suppression.flatMap { names[$0.label.tag] } }
         var expiredMillis: UInt64 = 0
-        let nowMillis = worker.now().wallMillis
-        for person in hashes {
-            try worker.view.forEachMark(of: person) { key, _ in
-                let rule: Retention? = tenant.settings.retention[key.reason.answered]
-                expiredMillis = max(expiredMillis, rule?.horizon(nowMillis: nowMillis) ?? 0)
-            }
+        for record in stored {
+            let rule: Retention? = tenant.settings.retention[record.key.reason.answered]
+            expiredMillis = max(expiredMillis, rule?.horizon(nowMillis: now.wallMillis) ?? 0)
         }
         return { [all, fromMillis, expiredMillis, missing] json in
             json.key("history")
@@ -142,16 +145,17 @@ package struct HistoryRoute {
 
     private func happenings(
         of person: Person,
+        _ known: RecipientRecords,
         _ domain: RuleDomain?,
         _ missing: inout MissingHistory
     ) throws -> ([Happening], fromMillis: UInt64?) {
         let seconds = worker.now().wallMillis / 1_000
         var (past, fromMillis) = try worker.view.past(of: person)
         var marks: [MarkKey: Mark] = [:]
-        try worker.view.forEachMark(of: person) { key, mark in
+        for record in known.records {
             // A damaged one has lost what it knew.
-            if mark == nil { fromMillis = nil }
-            marks[key] = mark
+            if record.mark == nil { fromMillis = nil }
+            marks[record.key] = record.mark
         }
         var proofs = try worker.view.proofs(of: person)
         if marks[person.erasure]?.suppressions.isEmpty ?? true {
@@ -192,7 +196,6 @@ package struct HistoryRoute {
             line.proof = proof
             all.append(line)
         }
-        let known: RecipientRecords = try worker.view.records(of: person, now: worker.now())
         let ring: TokenKeyRing? = worker.catalog.tenant(person.tenant)?.ring
         proofs.sort { $0.millis < $1.millis }
         for (at, one) in all.enumerated() {

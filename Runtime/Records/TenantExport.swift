@@ -47,12 +47,13 @@ private final class TenantExportJob: StateJob {
     }
 
     override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
-        for _ in 0..<Limits.historiesPerTurnCount {
-            var next: Person?
-            try worker.view.forEachMark(of: tenant.id, after: last, limit: 1) { key, _ in
-                next = key.person
-            }
-            guard let person = next else { return finish(next: nil, tenant, on: worker) }
+        var people: [Person] = []
+        let limit: Int = Limits.historiesPerTurnCount
+        try worker.view.forEachMark(of: tenant.id, after: last, limit: limit) { key, _ in
+            if people.last != key.person { people.append(key.person) }
+        }
+        guard !people.isEmpty else { return finish(next: nil, tenant, on: worker) }
+        for person in people {
             try append(person, tenant, on: worker)
             let end: Scope = Scope(stream: StreamID(raw: .max), topic: TopicID(raw: .max))
             last = MarkKey(person: person, scope: end, reason: Reason(raw: .max))
@@ -66,18 +67,21 @@ private final class TenantExportJob: StateJob {
     private func append(_ person: Person, _ tenant: KnownTenant, on worker: WorkerContext) throws {
         let seconds: UInt64 = worker.now().wallMillis / 1_000
         let pepper: UInt64 = tenant.digester.fingerprint
-        var marks: [(key: MarkKey, mark: Mark?)] = []
-        try worker.view.forEachMark(of: person) { marks.append(($0, $1)) }
+        let known: RecipientRecords = try worker.view.records(of: person, now: worker.now())
         var records: [(row: ExportRow, mark: Mark?)] = []
-        for (key, mark) in marks where Inclusions(exceptions: true).exports(key, mark) {
+        for record in known.records {
+            let (key, mark): (MarkKey, Mark?) = (record.key, record.mark)
+            guard Inclusions(exceptions: true).exports(key, mark) else { continue }
             let row = try worker.row(key, mark, tenant, pepper: pepper, atSeconds: seconds)
             records.append((row, mark))
         }
+        let subject: RecordSubject = RecordSubject(person: person, domain: nil)
         let history: (inout JSONWriter) -> Void = try HistoryRoute(worker: worker)
-            .history(of: RecordSubject(person: person, domain: nil), tenant, proves: true)
+            .history(of: subject, records: known, tenant, proves: true)
         lines.appendJSON { json in
             json.beginObject()
-            json.field("recipient", hexText(person.recipient.high) + hexText(person.recipient.low))
+            json.key("recipient")
+            json.hex(high: person.recipient.high, low: person.recipient.low)
             json.key("records")
             json.beginArray()
             for (row, mark) in records { json.exported(row, mark, atSeconds: seconds) }
