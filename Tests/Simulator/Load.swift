@@ -135,15 +135,16 @@ extension World {
         if person.person.tenant != Self.keptTenant { ledger.excuse(stampName(shell, stamp)) }
         let fresh = shell.core?.request(id)
         let known = fresh ?? shell.disk.state.requests[id]
+        var planner: WritePlanner = shell.planner(reading: [person])
         var isUndone = false
         if let known {
             reach(.requestRepeated)
-            let (mark, dot) = (shell.mark(person), known.dots.dot(0))
+            let (mark, dot) = (shell.ownMark(person), known.dots.dot(0))
             isUndone = admission.needsRewrite(
                 [optOut(person)],
                 firstWrittenAs: known.dots,
                 isCommitted: fresh == nil
-            ) { _ in mark }
+            ) { (try? planner.markWithExceptions($0)) ?? Mark() }
             if mark.covers(dot) { coveredRepeats[Ticket(raw: nextTicket)] = known.dots }
             // Lost with its mark, it is done under a dot of its own.
             if isUndone, !mark.covers(dot) { ledger.excuse(stampName(shell, stamp)) }
@@ -154,7 +155,8 @@ extension World {
             .available,
             stamp: stamp,
             remembered: known,
-            isUndone: isUndone
+            isUndone: isUndone,
+            standing: planner.standing(of: [optOut(person)])
         )
     }
 
