@@ -21,7 +21,15 @@ extension Rollout {
         return [active, activation.trial?.digest].compactMap { $0.flatMap(owner(ofVersion:)) }
     }
 
-    /// The same for the function of this name.
+    /// Whether only artifacts that this node lacks can show whose an activation is.
+    func lacksOwner(of activation: Activation) -> Bool {
+        let versions: [ArtifactDigest] =
+            [activation.digest, activation.trial?.digest].compactMap { $0 }
+        return Rollout.owner(of: activation.name) == nil && !activation.isRule && !versions.isEmpty
+            && (versions + activation.before).allSatisfy { artifacts[$0] == nil }
+    }
+
+    /// The tenants of the function of this name.
     func owners(ofFunction name: String) -> [String] {
         owners(of: wanted[name]?.activation ?? Activation(name: name, digest: nil, previous: nil))
     }

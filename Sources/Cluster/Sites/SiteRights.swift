@@ -74,11 +74,16 @@ public struct SiteRights: Sendable {
         case .rollout(.have(let notices)):
             .rollout(.have(notices.filter { covers(version: $0.digest, in: functions) }))
         case .rollout(.report(let reports)):
-            .rollout(.report(reports.filter { covers(function: $0.name, in: functions) }))
+            .rollout(.report(reports.filter { covers($0, in: functions) }))
         case .rollout(.want), .rollout(.poll), .rollout(.vote), .testimony, .counts, .lookup, .scan,
             .write:
             nil
         }
+    }
+
+    private func covers(_ report: TrialReport, in functions: Rollout) -> Bool {
+        covers(function: report.name, in: functions)
+            && (!key.tenants.isLimited || covers(version: report.digest, in: functions))
     }
 
     /// A deploy may reach the site first, and this list ends with its connection.

@@ -68,8 +68,12 @@ public struct SiteSettings: Sendable {
         /// A site receives the setting only if its key covers all of these.
         let owners: [TenantID]
         let hasKey: Bool
+        /// A new function whose artifact has yet to show whether it is some tenant's.
+        var awaitsOwner: Bool = false
 
-        func isFor(_ tenants: SiteTenants) -> Bool { owners.allSatisfy(tenants.contains) }
+        func isFor(_ tenants: SiteTenants) -> Bool {
+            !(awaitsOwner && tenants.isLimited) && owners.allSatisfy(tenants.contains)
+        }
     }
 
     /// The differences between two states of the offered settings.
@@ -123,7 +127,13 @@ public struct SiteSettings: Sendable {
         var changes: Changes = Changes()
         for name in names {
             let old: Entry? = offered[name]
-            let new: Entry? = signatories.believed[name].flatMap { Entry($0, material, functions) }
+            var new: Entry? = signatories.believed[name].flatMap { Entry($0, material, functions) }
+            // A site may already serve what this node finds at its start, and would drop it.
+            if isOpen, old?.awaitsOwner ?? true,
+                case .function(let activation)? = signatories.believed[name]?.setting
+            {
+                new?.awaitsOwner = functions.lacksOwner(of: activation)
+            }
             let waiting: (entry: Entry, sinceNanos: UInt64)? = withheld.removeValue(forKey: name)
             if let new, new.hasKey, new.register.value != old?.register.value {
                 let isSame: Bool = waiting?.entry.register.value == new.register.value
