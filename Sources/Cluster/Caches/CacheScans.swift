@@ -1,7 +1,8 @@
 // In a scan, a cache node asks an upstream node to decide a batch of checks.
 //
 // Requests wait in a queue and leave in batches, with a limit (the window) on the checks in flight.
-// A batch that is late or undecided is sent once more, to the other upstream node if there is one.
+// Tenants take turns to fill a batch. A batch that is late or undecided is sent once more, to the
+// other upstream node if there is one.
 //
 // A verdict serves only the request that was waiting when the scan was sent, and is then dropped. A
 // scan therefore needs no cache entry, subscription or notification. Its verdicts reflect the
@@ -61,7 +62,7 @@ struct Scans: Sendable {
 
     fileprivate var requests: [Ticket: Request] = [:]
     /// The requests that have queries left to send.
-    fileprivate var queue: [Ticket] = []
+    fileprivate var queue: [(ticket: Ticket, tenant: TenantID?)] = []
     fileprivate var batches: [Batch] = []
     fileprivate var flyingCount: Int = 0
     fileprivate var answeredAt: RunningTime = .distantPast
@@ -82,7 +83,7 @@ struct Scans: Sendable {
             verdicts: verdicts
         )
         requests[ticket] = Request(result: result, wantsReasons: wantsReasons)
-        queue.append(ticket)
+        queue.append((ticket, queries[positions[0]]?.person.tenant))
         waitingCount += positions.count
     }
 
@@ -96,14 +97,17 @@ struct Scans: Sendable {
 
     /// Fills a batch from the front of the queue; a request that fits only partly moves to the back
     /// with its remaining queries.
+    ///
+    /// The first request's tenant goes first with all its requests, and last in the next batch.
     fileprivate mutating func addBatch(ofAtMost limit: Int, now: RunningTime) -> Bool {
-        guard let wantsReasons = queue.first.flatMap({ requests[$0]?.wantsReasons }) else {
-            return false
-        }
+        guard let first = queue.first, let wantsReasons = requests[first.ticket]?.wantsReasons
+        else { return false }
+        moveToBack { $0 != first.tenant }
+        defer { moveToBack { $0 == first.tenant } }
         var queries: [Query] = []
         var parts: [(ticket: Ticket, range: Range<Int>)] = []
-        while queries.count < limit, let ticket = queue.first, var request = requests[ticket],
-            request.wantsReasons == wantsReasons
+        while queries.count < limit, let (ticket, tenant) = queue.first,
+            var request = requests[ticket], request.wantsReasons == wantsReasons
         {
             let (all, positions) = (request.result.queries, request.result.positions)
             let end: Int = min(positions.count, request.sentCount + limit - queries.count)
@@ -117,13 +121,18 @@ struct Scans: Sendable {
             request.batchesCount += 1
             requests[ticket] = request
             queue.removeFirst()
-            if end < positions.count { queue.append(ticket) }
+            if end < positions.count { queue.append((ticket, tenant)) }
         }
         let scan: Scan = Scan(queries: queries, wantsReasons: wantsReasons)
         let batch: Batch = Batch(scan: scan, parts: parts, startedAt: now)
         flyingCount += batch.hashesCount
         batches.append(batch)
         return true
+    }
+
+    private mutating func moveToBack(where moves: (TenantID?) -> Bool) {
+        guard queue.count > 1 else { return }
+        queue = queue.filter { !moves($0.tenant) } + queue.filter { moves($0.tenant) }
     }
 
     /// Merges an upstream node's verdicts into the results; if their freshness is unknown
@@ -181,7 +190,7 @@ struct Scans: Sendable {
 
     /// Gives up on the queries that have not been sent yet; their verdicts stay `unknown`.
     fileprivate mutating func abandonQueue(_ effects: inout [CacheEffect]) {
-        for ticket in queue {
+        for (ticket, _) in queue {
             guard let count = requests[ticket]?.result.positions.count else { continue }
             requests[ticket]?.sentCount = count
             requests[ticket]?.result.isProved = false
