@@ -171,7 +171,15 @@ package final class AdminService: HTTPService {
         try requireMembership()
         let timeout: Refused =
             endpoint == .route(.endTenant) ? .noMajorityToDeleteTenant : .noMajority
-        return try whenFresh(exchange, by: asker?.author, rule: rule, timeout: timeout) { service in
+        var tenant: String?
+        if case .deployer(let key)? = asker, !key.isAdmin { tenant = key.tenantName }
+        return try whenFresh(
+            exchange,
+            by: asker?.author,
+            of: tenant,
+            rule: rule,
+            timeout: timeout
+        ) { service in
             var answer = HTTPAnswer(after: [], isHead: false, closes: false, keepsOldAlive: false)
             let result = try service.dispatch(endpoint, call, for: asker, exchange, into: &answer)
             guard result == .answered else { return }

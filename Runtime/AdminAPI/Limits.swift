@@ -40,8 +40,8 @@ package enum Limits {
     /// Nanoseconds that a read of the audit log waits for a checkpoint; below a client's deadline.
     static let auditReadNanos: UInt64 = 4_000_000_000
     /// Changes that may wait at once; people make few, but scripts add existing topics again,
-    /// many at a time.
-    static let waitingChangesCount = 256
+    /// many at a time, and one key or tenant gets half.
+    static let waitingChangesCount = 512
     /// Registers that one request signs: 20 ms of the node loop, and one message to each peer.
     static let signedAtOnceCount = 256
     /// Link secrets in a cluster's life: a link of an unknown key is tried with each, 30 us a time.

@@ -31,6 +31,8 @@ struct WaitingChange {
     let deadline: Deadline
     let exchange: Exchange
     let author: (any SettingAuthor)?
+    /// Whose share of the queue it takes: a deploy key's tenant, or else the author's key.
+    let owner: [UInt8]
     /// The route's rule; nil for a wait that the route itself has started, which only
     /// a lease can end.
     let rule: LeaseRule?
@@ -134,6 +136,7 @@ extension AdminService {
     func whenFresh(
         _ exchange: Exchange,
         by author: (any SettingAuthor)?,
+        of tenant: String? = nil,
         rule: LeaseRule? = nil,
         isPatient: Bool = false,
         timeout: Refused = .noMajority,
@@ -142,7 +145,9 @@ extension AdminService {
     ) throws(Refused) -> Disposition {
         // Each rule has its own room, so other changes cannot crowd out an urgent removal.
         let count: Int = changes.queue.count(where: { $0.rule == rule })
-        guard count < Limits.waitingChangesCount else { throw .otherChanges }
+        let owner: [UInt8] = tenant.map { Array($0.utf8) } ?? author?.signer.publicKey ?? []
+        let own: Int = changes.queue.count(where: { $0.rule == rule && $0.owner == owner })
+        guard own < Limits.waitingChangesCount - count else { throw .otherChanges }
         changes.wantsLease = true
         changes.queue.append(
             WaitingChange(
@@ -150,6 +155,7 @@ extension AdminService {
                 deadline: Deadline(after: Limits.leaseWaitNanos, from: now().running),
                 exchange: exchange,
                 author: author,
+                owner: owner,
                 rule: rule,
                 isPatient: isPatient,
                 timeout: timeout,

@@ -83,10 +83,20 @@ package final class InboundMailService: LMTPService {
 
     package func take(_ mail: LMTPMail, _ exchange: Exchange) -> LMTPReply? {
         guard worker.catalog.isUsable else { return .later("this node has no keys yet") }
-        let order = MailOrder(door: door, exchange: exchange, mail: mail, task: .read)
-        guard desk.post(order) else { return .later("too many messages are waiting") }
+        guard post(mail, exchange, .read) else { return .later("too many messages are waiting") }
         letters[exchange] = HandedMail(mail, now: worker.now())
         return nil
+    }
+
+    /// A mail belongs to the tenant of its first recipient's token, or else to that one's domain.
+    private func post(_ mail: LMTPMail, _ exchange: Exchange, _ task: MailOrder.Purpose) -> Bool {
+        let first: [UInt8] = mail.recipients.first ?? []
+        let domain: [UInt8] = first.reversed().prefix { $0 != UInt8(ascii: "@") }.map { $0 | 0x20 }
+        let owner: UInt64 =
+            sealed(MailPlace.mailbox(of: first))?.claims.person.tenant.raw ?? FNV1a(domain).value
+        return desk.post(
+            MailOrder(door: door, exchange: exchange, mail: mail, task: task, owner: owner)
+        )
     }
 
     /// The mail thread has finished a task.
@@ -98,15 +108,7 @@ package final class InboundMailService: LMTPService {
             let needsReview = waiting.recipients.contains { recipient in
                 reading.kind == .other && judge(reading, for: recipient).outcome == .review
             }
-            if needsReview {
-                let order = MailOrder(
-                    door: door,
-                    exchange: exchange,
-                    mail: waiting.mail,
-                    task: .keepForReview
-                )
-                if desk.post(order) { return }
-            }
+            if needsReview, post(waiting.mail, exchange, .keepForReview) { return }
             act(on: reading, exchange, isKept: false)
         case .kept(let isKept):
             if waiting.reading == nil { countUnreadable(waiting) }

@@ -17,6 +17,7 @@ package import NodeConfig
 import NodeShared
 import Servers
 import Synchronization
+import WorkerCore
 
 /// A task for the mail thread.
 struct MailOrder: Sendable {
@@ -26,6 +27,8 @@ struct MailOrder: Sendable {
     let exchange: Exchange
     let mail: LMTPMail
     let task: Purpose
+    /// Whose share of the queues and of the review folder the mail takes.
+    let owner: UInt64
 }
 
 /// The queue of the thread that has mails read.
@@ -41,8 +44,8 @@ package final class MailCoordinator: Sendable {
     private let review: ReviewFolder
     let reviewed: ReviewIndex
     private let reviews: DispatchQueue
-    /// The mails in that queue.
-    private let reviewsCount: Mutex<Int> = Mutex(0)
+    /// The owners of the mails in that queue.
+    private let reviewOwners: Mutex<[UInt64]> = Mutex([])
 
     package init(log: NodeLog, review: ReviewFolder) {
         self.log = log
@@ -52,11 +55,17 @@ package final class MailCoordinator: Sendable {
         reviewed = ReviewIndex(review, on: queue, log: log)
     }
 
+    private static func hasRoom(for order: MailOrder, among owners: [UInt64]) -> Bool {
+        TenantPlaces(count: Limits.mailOrdersCount).hasRoom(for: order.owner, takers: owners)
+    }
+
     /// Leaves a mail; false when too many wait.
     func post(_ order: MailOrder) -> Bool {
         guard order.task == .read else { return postReview(order, cause: "not-understood") }
         let (isTaken, isFirst) = content.withLock { content in
-            guard content.orders.count < Limits.mailOrdersCount else { return (false, false) }
+            guard Self.hasRoom(for: order, among: content.orders.map(\.owner)) else {
+                return (false, false)
+            }
             content.orders.append(order)
             defer { content.hasThread = true }
             return (true, !content.hasThread)
@@ -99,15 +108,17 @@ package final class MailCoordinator: Sendable {
 
     /// Has a mail stored for review and answered; false when too many wait.
     private func postReview(_ order: MailOrder, cause: String) -> Bool {
-        let hasRoom: Bool = reviewsCount.withLock { count in
-            guard count < Limits.mailOrdersCount else { return false }
-            count += 1
+        let hasRoom: Bool = reviewOwners.withLock { owners in
+            guard Self.hasRoom(for: order, among: owners) else { return false }
+            owners.append(order.owner)
             return true
         }
         guard hasRoom else { return false }
         reviews.async { [self] in
-            answer(order, keep(order.mail, cause: cause))
-            reviewsCount.withLock { $0 -= 1 }
+            answer(order, keep(order, cause: cause))
+            reviewOwners.withLock { owners in
+                if let at = owners.firstIndex(of: order.owner) { owners.remove(at: at) }
+            }
         }
         return true
     }
@@ -135,9 +146,9 @@ package final class MailCoordinator: Sendable {
         return .failed
     }
 
-    private func keep(_ mail: LMTPMail, cause: String) -> MailResult {
+    private func keep(_ order: MailOrder, cause: String) -> MailResult {
         do throws(ReviewError) {
-            try review.store(mail, cause: cause)
+            try review.store(order.mail, of: order.owner, cause: cause)
             return .kept(true)
         } catch {
             log.warning(

@@ -8,6 +8,7 @@ import Foundation
 import Glibc
 import Mail
 import Servers
+import WorkerCore
 
 /// Why a message was not stored.
 struct ReviewError: Error {
@@ -20,13 +21,14 @@ package struct ReviewFolder: Sendable {
 
     package init(_ path: String) { self.path = path }
 
-    func store(_ mail: LMTPMail, cause: String) throws(ReviewError) {
-        guard try prepare() < Limits.reviewMailsCount else {
-            throw ReviewError(
-                text: "it holds \(Limits.reviewMailsCount) messages; delete those you have read"
-            )
+    /// Stores a message if its owner has room; a file's name ends with its owner.
+    func store(_ mail: LMTPMail, of owner: UInt64, cause: String) throws(ReviewError) {
+        let ending: String = ".\(String(owner, radix: 16)).quell"
+        let isOwn: [Bool] = try prepare().map { $0.prefix { $0 != ":" }.hasSuffix(ending) }
+        guard TenantPlaces(count: Limits.reviewMailsCount).hasRoom(for: true, takers: isOwn) else {
+            throw ReviewError(text: "it holds \(isOwn.count) messages; delete those you have read")
         }
-        let name = "\(Int(Date().timeIntervalSince1970)).\(UUID().uuidString).quell"
+        let name = "\(Int(Date().timeIntervalSince1970)).\(UUID().uuidString)\(ending)"
         do throws(DiskError) {
             try DurableFile.replace(
                 "\(path)/new/\(name)",
@@ -75,8 +77,8 @@ package struct ReviewFolder: Sendable {
         return ReviewedMail(path: path)
     }
 
-    /// Creates the folders if necessary, and returns the number of messages.
-    private func prepare() throws(ReviewError) -> Int {
+    /// Creates the folders if necessary, and returns the names of the messages.
+    private func prepare() throws(ReviewError) -> [String] {
         for folder in [path, "\(path)/tmp", "\(path)/new", "\(path)/cur"] {
             if unsafe mkdir(folder, 0o750) == 0 {
                 do throws(DiskError) { try DurableFile.syncDirectory(of: folder + "/../") } catch {
@@ -87,8 +89,8 @@ package struct ReviewFolder: Sendable {
             }
         }
         do {
-            return try ["new", "cur"].reduce(0) {
-                try $0 + FileManager.default.contentsOfDirectory(atPath: "\(path)/\($1)").count
+            return try ["new", "cur"].flatMap {
+                try FileManager.default.contentsOfDirectory(atPath: "\(path)/\($0)")
             }
         } catch { throw ReviewError(text: "it cannot be listed") }
     }

@@ -211,11 +211,15 @@ class Connection: StreamOwner {
         home.waitingCounts[owner, default: 0] += 1
     }
 
-    /// The request is answered, or never will be.
-    final func keepNothing() {
+    final func endWait() {
         if let owner = waitingOwner.take(), let count = home.waitingCounts[owner] {
             home.waitingCounts[owner] = count > 1 ? count - 1 : nil
         }
+    }
+
+    /// The request is answered, or never will be.
+    final func keepNothing() {
+        endWait()
         hasQueuedCall = false
         if reservation != nil { responseReservation = reservation.take() }
         if kept > 0 { _ = home.keeps(0, insteadOf: &kept, of: payer) }  // less is always possible

@@ -28,7 +28,9 @@ public struct ServerBounds: Sendable {
     ///
     /// A server counts by itself, so K loops allow K times as many.
     public var connectionsPerPeer = Limits.connectionsPerPeer
-    /// The same for loopback and `proxies`, which speak for many: no bound but `connections`.
+    /// Such a peer may also connect only while more connections are free than it has.
+    public var halvesForPeers: Bool = false
+    /// The bound for loopback and `proxies`, which speak for many: none but `connections`.
     public var connectionsFromLoopback = Int.max
     /// Whose word on their clients is believed: X-Forwarded-For.
     public var proxies = Networks.loopback
@@ -301,7 +303,10 @@ public class Server: ListenerOwner {
         guard let peer else { return true }
         let count = peers[peer, default: 0]
         let isShared = isProxy || peer.isLoopback
-        let limit: Int = isShared ? bounds.connectionsFromLoopback : bounds.connectionsPerPeer
+        var limit: Int = isShared ? bounds.connectionsFromLoopback : bounds.connectionsPerPeer
+        if bounds.halvesForPeers, !isShared, !isDraining {
+            limit = min(limit, bounds.connections - traffic.open)
+        }
         guard count < limit || closeLongestIdle(of: peer) else {
             traffic.turnedAwayPeers += 1
             return false

@@ -11,7 +11,7 @@ enum Limits {
     static let ruleBreakersCount: Int = 4_096
     /// Answers that clients of one loop keep and hear of: 100 MB, as each key has an address in it.
     ///
-    /// With one more all are told to forget theirs.
+    /// With one more, the tenants that keep most are told to forget theirs.
     static let trackedKeysCount = 524_288
     /// Bytes of the longest of them: names of a stream and a topic, and an address of 254 bytes.
     ///
@@ -32,7 +32,7 @@ enum Limits {
     /// Bytes of a function's window that path, query and body do not get: the header, the fields
     /// around them and two header values of 256 bytes.
     static let directOverheadBytes = 1_024
-    /// Bytes of the calls that wait for shadows on one worker thread: three bodies of 4 MiB.
+    /// Bytes of the calls that wait for shadows on one worker thread; a tenant gets half.
     static let comparisonsBytes: Int = 16 << 20
     /// Bytes that a waiting call takes beside its bodies, so that at most 8,192 calls wait.
     static let comparisonOverheadBytes: Int = 2_048

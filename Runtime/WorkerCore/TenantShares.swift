@@ -20,7 +20,7 @@ package struct TenantPlaces {
     }
 
     /// Whether a tenant may have one more; `takers` has a tenant for each place that is taken.
-    package func hasRoom(for tenant: TenantID, takers: [TenantID]) -> Bool {
+    package func hasRoom<Party: Equatable>(for tenant: Party, takers: [Party]) -> Bool {
         takers.count { $0 == tenant } < count - takers.count
     }
 }

@@ -25,6 +25,11 @@ struct Upload {
 
 extension Artifact {
     fileprivate var isTenants: Bool { manifest.spec.name.contains("/") }
+
+    fileprivate func hasSameTenant(as other: Artifact) -> Bool {
+        let tenant: String = String(manifest.spec.name.prefix { $0 != "/" })
+        return isTenants && other.manifest.spec.name.hasPrefix(tenant + "/")
+    }
 }
 
 extension AdminService {
@@ -52,7 +57,9 @@ extension AdminService {
         var bytes: [UInt8] = isPiece ? uploads.removeValue(forKey: digest)?.bytes ?? [] : []
         // Tenants' functions have places of their own, so that they cannot hold up the operator's.
         let rivals: Int = uploads.values.count { $0.head.isTenants == head.isTenants }
-        guard end == total || rivals < Limits.uploadsCount else {
+        // A tenant may start an upload only while more places are free than it has.
+        let own: Int = offset > 0 ? 0 : uploads.values.count { head.hasSameTenant(as: $0.head) }
+        guard end == total || own < Limits.uploadsCount - rivals else {
             throw Refused(.unavailable, "Too many uploads are in progress; try again.")
         }
         // A client may repeat a piece whose response it has missed.

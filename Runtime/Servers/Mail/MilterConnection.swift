@@ -107,7 +107,7 @@ final class MilterConnection: Connection {
     private func accept(_ plan: MessagePlan, _ link: MilterLink?, as outcome: MilterOutcome) {
         do {
             let edits: MessageEdits = try plan.edits(link, queue: queue ?? .marketing)
-            guard keeps(edits.bodyBytes, of: nil) else {
+            guard keeps(edits.bodyBytes, of: session.senderDomain) else {
                 return respond(.retry("Quell: \(Self.crowded)"), .deferred)
             }
             respond(.accept(edits), outcome)
@@ -142,10 +142,10 @@ final class MilterConnection: Connection {
     /// A message that does not fit is read to its end without being kept, and then deferred.
     private func countMemory() {
         let own: Int = (waiting?.sizeBytes ?? 0) + input.count + unsentBytes
-        guard !keeps(own + session.keptBytes, of: nil) else { return }
+        guard !keeps(own + session.keptBytes, of: session.senderDomain) else { return }
         isCrowded = session.isInMessage
         session.abandon(Self.crowded)
-        if !keeps(own, of: nil) { leave() }
+        if !keeps(own, of: session.senderDomain) { leave() }
     }
 
     override func endOverdue() {

@@ -82,6 +82,7 @@ final class RESPConnection: Connection {
         precondition(replies.owed == 0, "complete() must give every reply of the run")
         output = replies.finish()
         reservation = nil
+        endWait()
         phase = .ready
         markDirty()
         sendPushes()
@@ -234,8 +235,16 @@ final class RESPConnection: Connection {
         request += 1
         server.counters.batches += 1
         replies.expect(count)
-        guard reserveRun(batch) else {
+        // A client that has left cannot repeat a write.
+        let mayCrowd: Bool = server.isFilling && !server.waitingCounts.isEmpty && !hasPeerFinished
+        let owner: Lane? = mayCrowd ? tenantLane : nil
+        let isCrowding: Bool = owner.map(server.hasManyWaiting) ?? false
+        guard !isCrowding, reserveRun(batch) else {
             for _ in 0..<count {
+                if isCrowding {
+                    replies.error("LIMITED too many commands of this tenant are waiting; try again")
+                    continue
+                }
                 replies.error("LIMITED this node is near its memory limit; send the command again")
             }
             return batch.commands.removeAll(keepingCapacity: true)
@@ -258,8 +267,13 @@ final class RESPConnection: Connection {
             replies.postpone()
             promised = count
             phase = .waiting
+            if server.countsWaiting, let lane = tenantLane { wait(for: lane) }
         }
         batch.commands.removeAll(keepingCapacity: true)
+    }
+
+    private var tenantLane: Lane? {
+        session.principal.map { Lane.request(of: server.service.tenant(of: $0)) }
     }
 
     /// Reserves what a run takes while it waits, in place of its bytes; false if that does not fit.

@@ -61,6 +61,9 @@ public protocol RESPService: AnyObject {
     /// Whether INFO shows this principal the server's counts, which include all tenants.
     func showsCounts(to principal: UInt64) -> Bool
 
+    /// The tenant whose share of the connections this principal's waiting commands take.
+    func tenant(of principal: UInt64) -> UInt64
+
     /// A client begins to keep answers, or ends it: nil.
     ///
     /// - Parameters:
@@ -91,6 +94,9 @@ extension RESPService {
 
     /// Every key sees the counts.
     public func showsCounts(to principal: UInt64) -> Bool { true }
+
+    /// Every key has its own share.
+    public func tenant(of principal: UInt64) -> UInt64 { principal }
 }
 
 /// What a server may be told to do differently. The defaults are the module's limits.

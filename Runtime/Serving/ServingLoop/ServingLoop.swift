@@ -152,6 +152,7 @@ final class ServingLoop: Turn {
         bounds.connections = connections
         bounds.memory = budget
         bounds.closesIdleForOthers = listener == .http || listener == .resp
+        bounds.halvesForPeers = !bounds.closesIdleForOthers
         switch listener {
         case .http:
             var options = HTTPOptions()

@@ -44,6 +44,26 @@ enum Comparison {
     }
 }
 
+/// The bytes of the queue; an owner may take more only while more are free than it has.
+struct ComparisonRoom {
+    private(set) var takenBytes: Int = 0
+    private var owned: [Substring: Int] = [:]
+
+    mutating func take(_ bytes: Int, for owner: Substring) -> Bool {
+        let own: Int = owned[owner, default: 0] + bytes
+        guard own <= Limits.comparisonsBytes - takenBytes else { return false }
+        owned[owner] = own
+        takenBytes += bytes
+        return true
+    }
+
+    mutating func free(_ bytes: Int, of owner: Substring) {
+        let own: Int = owned[owner, default: 0] - bytes
+        owned[owner] = own > 0 ? own : nil
+        takenBytes -= bytes
+    }
+}
+
 /// The queue of one worker thread, and the counts of its shadows.
 struct Comparisons {
     private struct Entry {
@@ -53,12 +73,14 @@ struct Comparisons {
         /// The result is that of the previous version or the built-in function.
         let hasActiveFailed: Bool
         let bytes: Int
+        /// The tenant in the function's name, or the name of a shared function.
+        let owner: Substring
     }
 
     /// The next entries, the first one last, and those that came after them.
     private var next: [Entry] = []
     private var later: [Entry] = []
-    private var queuedBytes: Int = 0
+    private var room: ComparisonRoom = ComparisonRoom()
     private var resumeNanos: UInt64 = 0
     private var counts: [ShadowKey: ShadowTally] = [:]
     private var hasNews: Bool = false
@@ -71,18 +93,19 @@ struct Comparisons {
         hasActiveFailed: Bool = false
     ) -> Bool {
         let bytes: Int = comparison.bytes + Limits.comparisonOverheadBytes
-        guard queuedBytes + bytes <= Limits.comparisonsBytes else {
+        let owner: Substring = function.state.name.prefix { $0 != "/" }
+        guard room.take(bytes, for: owner) else {
             count(for: function) { $0.skipped += comparison.callsCount }
             return false
         }
-        queuedBytes += bytes
         later.append(
             Entry(
                 function: function,
                 sender: sender,
                 comparison: comparison,
                 hasActiveFailed: hasActiveFailed,
-                bytes: bytes
+                bytes: bytes,
+                owner: owner
             )
         )
         return true
@@ -96,9 +119,12 @@ struct Comparisons {
 
     /// Forgets the calls and counts of all shadows but these.
     mutating func keep(_ shadows: Set<ShadowKey>) {
-        later = (next.reversed() + later).filter { shadows.contains($0.function.shadowKey) }
+        later = next.reversed() + later
         next = []
-        queuedBytes = later.reduce(0) { $0 + $1.bytes }
+        for entry in later where !shadows.contains(entry.function.shadowKey) {
+            room.free(entry.bytes, of: entry.owner)
+        }
+        later.removeAll { !shadows.contains($0.function.shadowKey) }
         counts = counts.filter { shadows.contains($0.key) }
         hasNews = true
     }
@@ -114,14 +140,14 @@ struct Comparisons {
     /// - Parameter buffer: the caller's, reused from call to call.
     /// - Returns: the nanoseconds until the next slice; nil if the queue is empty.
     mutating func settle(_ buffer: inout [UInt8]) -> UInt64? {
-        guard queuedBytes > 0 else { return nil }
+        guard room.takenBytes > 0 else { return nil }
         let start: UInt64 = Clock.kernelNanoseconds()
         guard start >= resumeNanos else { return resumeNanos - start }
         var spent: UInt64 = 0
         while spent < Limits.comparisonsNanos {
             if next.isEmpty { (next, later) = (later.reversed(), []) }
             guard let entry = next.popLast() else { break }
-            queuedBytes -= entry.bytes
+            room.free(entry.bytes, of: entry.owner)
             if let shadow = entry.function.trial?.version {
                 count(for: entry.function) { Comparisons.run(entry, shadow, &$0, &buffer) }
                 // The active version has answered the same request.
@@ -130,7 +156,7 @@ struct Comparisons {
             spent = Clock.kernelNanoseconds() - start
         }
         resumeNanos = start + 2 * spent
-        return queuedBytes > 0 ? spent : nil
+        return room.takenBytes > 0 ? spent : nil
     }
 
     private static func run(

@@ -84,6 +84,10 @@ package final class RESPCommands: RESPService {
             ? !worker.isInContact : worker.catalog.siteMayLack(key: key)
     }
 
+    package func tenant(of principal: UInt64) -> UInt64 {
+        worker.catalog.key(principal: principal)?.tenant.raw ?? principal
+    }
+
     package func showsCounts(to principal: UInt64) -> Bool {
         worker.catalog.key(principal: principal)?.isTenantOnly == false
     }

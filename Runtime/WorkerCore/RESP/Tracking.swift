@@ -50,6 +50,7 @@ struct Tracked {
     /// Tenants with a change in this turn, for those who hear of all.
     private var changed: Set<TenantID> = []
     var ground = Ground()
+    var capacity: Int = Limits.trackedKeysCount
 
     var isEmpty: Bool { clients.isEmpty }
 
@@ -65,7 +66,7 @@ struct Tracked {
     /// Notes that a client keeps an answer about somebody; false where there is no room.
     mutating func note(_ person: Person, _ text: [UInt8], _ seat: RESPSeat) -> Bool {
         guard let client = clients[seat], !client.tracking.isBroadcast else { return true }
-        guard keysCount < Limits.trackedKeysCount else { return false }
+        guard keysCount < capacity else { return false }
         if keys[person, default: []].insert(Key(seat: seat, text: text)).inserted { keysCount += 1 }
         return true
     }
@@ -77,7 +78,7 @@ struct Tracked {
 
     /// Notes when an answer about somebody changes by itself; false where there is no room.
     mutating func note(_ person: Person, expiresAt seconds: UInt64) -> Bool {
-        guard expiries.count < Limits.trackedKeysCount else { return false }
+        guard expiries.count < capacity else { return false }
         expiries[person] = min(expiries[person] ?? .max, seconds)
         nextExpiry = min(nextExpiry, seconds)
         return true
@@ -120,6 +121,24 @@ struct Tracked {
     mutating func takeAll() -> [RESPSeat] {
         forget()
         return Array(clients.keys)
+    }
+
+    /// Forgets the tenants that keep most until half is free, and returns their clients.
+    mutating func takeLargest() -> [RESPSeat] {
+        var counts: [TenantID: Int] = [:]
+        for (person, known) in keys { counts[person.tenant, default: 0] += known.count }
+        for person in expiries.keys { counts[person.tenant, default: 0] += 1 }
+        var left: Int = keysCount + expiries.count
+        var dropped: Set<TenantID> = []
+        for (tenant, count) in counts.sorted(by: { $0.value > $1.value }) where left > capacity / 2
+        {
+            dropped.insert(tenant)
+            left -= count
+        }
+        keys = keys.filter { !dropped.contains($0.key.tenant) }
+        expiries = expiries.filter { !dropped.contains($0.key.tenant) }
+        keysCount = left - expiries.count
+        return clients.filter { dropped.contains($0.value.tenant) }.map(\.key)
     }
 
     private mutating func forget() {
@@ -178,7 +197,7 @@ extension RESPCommands {
                 return passing.append(text)
             }
             if !note(query, text, seat) {
-                invalidateAll()
+                invalidateAll(of: tracked.takeLargest())
                 _ = note(query, text, seat)
             }
         }
@@ -219,8 +238,10 @@ extension RESPCommands {
     }
 
     /// Every answer may be another now.
-    package func invalidateAll() {
-        for seat in tracked.takeAll() where worker.resp?.invalidate(nil, of: seat) != true {
+    package func invalidateAll() { invalidateAll(of: tracked.takeAll()) }
+
+    private func invalidateAll(of seats: [RESPSeat]) {
+        for seat in seats where worker.resp?.invalidate(nil, of: seat) != true {
             tracked.end(seat)
         }
     }
