@@ -1,7 +1,7 @@
 """Deploy/monitoring: rules that hold, and no metric without its alert or its reason.
 
-promtool checks and unit-tests the rules; Docs/reference/metrics.md is compared with the rules and
-with what a live node really exports, so that no metric is forgotten or misspelt unseen.
+promtool checks and unit-tests the rules; Docs/reference/metrics.md is written from the rules, the
+metric table and what a live node exports, so that no metric is forgotten or misspelt unseen.
 """
 
 import json
@@ -14,11 +14,13 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import pytest
 import yaml
 
+import generated
 from cluster import BINARY, DEADLINE, ROOT, address, call, free_block, quell
 from journey import steps
 
 FOLDER = ROOT / "Deploy" / "monitoring"
 PAGE = ROOT / "Docs" / "reference" / "metrics.md"
+SOURCE = ROOT / "Runtime" / "NodeShared" / "Metrics" / "MetricsNames.swift"
 PARTS = re.compile(r"_(bucket|sum|count)$")
 
 
@@ -45,19 +47,6 @@ def alerts():
     for rule in found.values():
         for made in recorded:
             rule["expr"] = rule["expr"].replace(made["record"], made["expr"])
-    return found
-
-
-@pytest.fixture(scope="module")
-def table():
-    """The reference page's rows: metric -> what its last column says."""
-    found = {}
-    for line in PAGE.read_text().splitlines():
-        if line.startswith("| `quell_"):
-            cells = [cell.strip() for cell in line.strip("|").split(" | ")]
-            name = cells[0].strip("`")
-            assert len(cells) == 3 and all(cells) and name not in found, line
-            found[name] = cells[2].rstrip("|").strip()
     return found
 
 
@@ -190,39 +179,58 @@ def test_node_page_is_prometheus_text(node):
     assert done.returncode in (0, 3) and b"parsing" not in done.stderr, done.stderr
 
 
-def test_every_metric_has_a_help_line(node, exported):
-    """Each metric has exactly one HELP line, and the reference page shows the same text."""
-    lines = re.findall(r"^# HELP (\S+) (.*)$", call(node.admin, "GET", "/metrics").text, re.M)
-    assert sorted(name for name, _ in lines) == sorted(exported)
-    documented = dict(re.findall(r"^\| `(quell_\w+)` \| (.+?) \| ", PAGE.read_text(), re.M))
-    for name, text in lines:
+@pytest.fixture(scope="module")
+def helps(node):
+    """The name and text of each HELP line of a live node."""
+    return re.findall(r"^# HELP (\S+) (.*)$", call(node.admin, "GET", "/metrics").text, re.M)
+
+
+def metrics_of(rule, exported):
+    return {metric if metric in exported else PARTS.sub("", metric)
+            for metric in re.findall(r"quell_\w+", rule["expr"])}
+
+
+def test_every_metric_has_a_help_line(helps, exported):
+    assert sorted(name for name, _ in helps) == sorted(exported)
+    for name, text in helps:
         assert re.fullmatch(r"[A-Z][^\\]{10,}\.", text), f"{name}: no usable help text"
-        assert text == documented[name].replace("`", ""), name
 
 
-def test_every_metric_has_an_alert_or_a_reason(exported, table, alerts):
-    """Exported, explained, and watched by an alert that really reads it, or none with a reason."""
-    assert len(exported) >= 20 and exported == set(table)
-    for name, says in table.items():
-        named = re.findall(r"`(Quell\w+)`", says)
-        if says.startswith("none"):
-            assert len(says.partition(":")[2]) > 5, f"{name}: no reason"
-        else:
-            assert named, f"{name}: neither an alert nor a reason"
-        for alert in named:
-            assert alert in alerts, f"{name}: no alert {alert}"
-            if not says.startswith("none") and alert == named[0]:
-                assert name in alerts[alert]["expr"], f"{alert} does not read {name}"
+def other_alerts(alerts, exported):
+    """The rows of the alerts that read no node's metric directly."""
+    for path in sorted(FOLDER.glob("*.yml")):
+        groups = yaml.safe_load(path.read_text()).get("groups", [])
+        names = [rule["alert"] for group in groups for rule in group["rules"] if "alert" in rule]
+        names = [name for name in names
+                 if name not in alerts or not metrics_of(alerts[name], exported)]
+        if names:
+            yield [f"[{path.name}](../../Deploy/monitoring/{path.name})",
+                   ", ".join(f"`{name}`" for name in names)]
 
 
-def test_every_alert_reads_what_exists_and_is_listed(exported, alerts):
-    """No alert on a metric that no node exports; each alert is on the reference page."""
-    page = PAGE.read_text()
+def test_every_metric_has_an_alert_or_a_reason(exported, helps, alerts):
+    """An alert reads the metric, or the metric table says why none does. The page shows which."""
+    text, listed = "", set()
+    for title, cases in re.findall(r"(?s)// MARK: ([^\n]+)\n\n(.*?\n)\n", SOURCE.read_text()):
+        rows = []
+        for comment, name in re.findall(r'((?: *// .*\n)*) *case \w+ = "(\w+)"', cases):
+            reason = comment.replace("//", "").strip()
+            readers = [f"`{alert}`" for alert, rule in alerts.items()
+                       if name in metrics_of(rule, exported)]
+            assert bool(readers) != reason.startswith("No alert: "), (name, readers, reason)
+            rows.append([f"`{name}`", dict(helps)[name], ", ".join(readers) or reason])
+            listed.add(name)
+        text += f"## {title}\n\n{generated.table(['Metric', 'Description', 'Alerts'], rows)}\n"
+    assert listed == exported
+    text += "## Other alerts\n\n"
+    text += generated.table(["Rule file", "Alerts"], list(other_alerts(alerts, exported)))
+    generated.check(PAGE, "metrics", text)
+
+
+def test_every_alert_reads_what_exists(exported, alerts):
     for name, rule in alerts.items():
-        read = {metric if metric in exported else PARTS.sub("", metric)
-                for metric in re.findall(r"quell_\w+", rule["expr"])}
+        read = metrics_of(rule, exported)
         assert read <= exported and (read or "up{" in rule["expr"]), f"{name} reads {read}"
-        assert f"`{name}`" in page, f"{name} is not in {PAGE.name}"
 
 
 def test_every_alert_tells_what_to_do(alerts):
