@@ -1,6 +1,26 @@
 // Types of Quell's JavaScript API, level 1. `quell fn new` copies this file into each project.
 // Use it with "lib": ["es2022"] and without "dom", so that the compiler rejects what is missing.
 
+// --- The default export -------------------------------------------------------------------------
+
+declare module "quell" {
+  /** The default export. The `kind` in function.yaml decides which method Quell calls. */
+  export interface Handlers {
+    check?(message: Message, ctx: CheckContext): Awaitable<Verdict>;
+    /** The request has Content-Type, Accept-Language and the `headers` of function.yaml. */
+    fetch?(request: Request, env: Env, ctx: Context): Awaitable<Response>;
+    forward?(change: Change, env: Env): Awaitable<Deliveries>;
+  }
+
+  type Awaitable<Value> = Value | Promise<Value>;
+
+  /** The `variables` and `secrets` of function.yaml. A secret that is not set is undefined. */
+  export type Env = Readonly<Record<string, string | undefined>>;
+}
+
+// --- check --------------------------------------------------------------------------------------
+// See Docs/functions/rules.md.
+
 declare module "quell" {
   /** A message to check. Its recipient may be suppressed already; "allow" cannot change that. */
   export interface Message {
@@ -11,7 +31,7 @@ declare module "quell" {
     readonly class: "marketing" | "transactional";
     /** The recipient hash, as 32 hexadecimal digits. */
     readonly recipient: string;
-    /** In lower case. Throws unless function.yaml has `sees: [address]`. */
+    /** In lower case, with the domain in Punycode. Throws unless `sees` lists `address`. */
     readonly address: { readonly local: string; readonly domain: string };
     /** The tenant's name. Throws unless `sees` lists `tenant`. */
     readonly tenant: string;
@@ -22,18 +42,13 @@ declare module "quell" {
   }
 
   /**
-   * `deny` is one of the `reasons` in function.yaml. `notBefore` is a Date or Unix milliseconds.
-   * `atMost` needs `state` in function.yaml.
+   * `deny` is one of the `reasons` in function.yaml. `notBefore` denies, and tells the sender to
+   * retry at this Date or time in Unix milliseconds. `atMost` applies a frequency cap of 0 to 64
+   * messages, where 0 denies; it needs `state` in function.yaml. Any other result, including
+   * undefined, fails the call, and the node postpones that message.
    */
   export type Verdict =
     "allow" | "deny" | { deny: string } | { notBefore: Date | number } | { atMost: number };
-
-  export type Reason =
-    | "unsubscribe" | "complaint" | "hard_bounce" | "soft_bounce" | "manual" | "import" | "legal"
-    | "erasure" | "pause";
-
-  /** The `variables` and `secrets` of function.yaml. A secret that is not set is undefined. */
-  export type Env = Readonly<Record<string, string | undefined>>;
 
   export interface CheckContext {
     /** The time of the request in Unix milliseconds; `Date.now()` returns the same. */
@@ -41,14 +56,23 @@ declare module "quell" {
     /** The `variables` of function.yaml; undefined in a rule that declares none. */
     readonly env: Env;
   }
+}
 
+// --- HTTP functions -----------------------------------------------------------------------------
+// See Docs/functions/routes-and-secrets.md.
+
+declare module "quell" {
   export interface Suppression {
     address: string;
     reason: Reason;
     /** Without a stream, the suppression covers all mail of the tenant. */
     stream?: string;
+    /** An unknown topic means the whole stream, and then stops no transactional mail. */
     topic?: string;
-    /** When the event happened, as a Date or in Unix milliseconds. The default is now. */
+    /**
+     * When the event happened, as a Date or in Unix milliseconds. Unix seconds throw a RangeError.
+     * The default is now.
+     */
     at?: Date | number;
     /** Skip it if the recipient has, or once had, a suppression that does not expire. */
     unlessKnown?: boolean;
@@ -67,12 +91,18 @@ declare module "quell" {
     readonly link: Link;
     /**
      * Kind http: stores a suppression if the response has a 2xx status. A 3xx status stores only an
-     * unsubscribe or complaint that stops no transactional mail.
+     * unsubscribe or complaint that stops no transactional mail. Needs `capabilities.stage`.
      */
     suppress(suppression: Suppression): void;
-    /** The same for a named tenant. Any other than the caller's needs `quell fn grant add`. */
+    /**
+     * The same for a named tenant. Any other than the caller's needs `quell fn grant add`. If
+     * `tenant` is not a string, the request gets 503.
+     */
     suppressFor(tenant: string, suppression: Suppression): void;
-    /** The job ends before the response is sent. If it fails, the call fails. */
+    /**
+     * Finishes the job before the response is sent, within the same deadline. If the promise is
+     * rejected or never settles, the call fails.
+     */
     waitUntil(job: PromiseLike<unknown>): void;
     /** Set this to store the suppressions whatever the status is. */
     keepSuppressions: boolean;
@@ -83,13 +113,26 @@ declare module "quell" {
     refused: number;
   }
 
-  /** What the node did before it called the handler. */
+  export type Reason =
+    | "unsubscribe" | "complaint" | "hard_bounce" | "soft_bounce" | "manual" | "import" | "legal"
+    | "erasure" | "pause";
+}
+
+// --- Recipient pages ----------------------------------------------------------------------------
+// The node records the opt-out before it calls the function, which renders the result. Forms must
+// post to the page's own URL, so leave out `action`. See Docs/functions/custom-pages.md.
+
+declare module "quell" {
+  /**
+   * What the node did before it called the handler. A preference form gives "chosen" only at
+   * `?preferences`, and "confirmed" elsewhere. The page's own form gives "form".
+   */
   export type Outcome =
     | "page" | "one-click" | "confirmed" | "confirmed-all" | "chosen" | "form" | "undone"
     | "undo-refused" | "bad-token";
 
   export interface ListState {
-    /** Known for the outcomes "page" and "form", on a node that is up to date. */
+    /** Known for the outcomes "page" and "form", on an up-to-date node that is no cache node. */
     readonly subscription: "subscribed" | "stopped" | "unknown";
     readonly description: string | null;
   }
@@ -105,32 +148,49 @@ declare module "quell" {
     readonly blocked: boolean;
     /** False for transactional mail, which cannot be paused. */
     readonly canPause: boolean;
-    /** One for each of `topics`. `id` names the topic in the fields of a form. */
+    /**
+     * One for each of `topics`. `id` names the topic in the fields of a form. Names, titles and IDs
+     * are always set, and the rest only for the outcomes "page" and "form".
+     */
     readonly choices: (ListState & { name: string; title: string; id: string })[];
   }
 
   export interface Link {
     readonly outcome: Outcome;
+    /** The name to show: the one from `quell pages --name`, if the tenant has set it. */
     readonly tenant: string;
+    /** Null if the link covers all streams, or all topics. */
     readonly stream: string | null;
     readonly topic: string | null;
     /** The title in the reader's language, or else the name. */
     readonly streamTitle: string | null;
     readonly topicTitle: string | null;
+    /** The recipient hash. */
     readonly recipient: string | null;
     /** Kind preferences: the names of the stream's topics, without hidden ones. */
     readonly topics: string[];
     readonly state: PageState;
     /** After an undo: another suppression may still stop the mail. */
     readonly stillStopped: boolean;
-    /** The value for a form field named `undo`. */
+    /**
+     * The value for a hidden form field named `undo`. It is a placeholder of letters and digits,
+     * which any template library leaves as it is, and which the node replaces.
+     */
     readonly undoToken: string;
-    /** Widens the opt-out that this request made. */
+    /** Widens this request's opt-out. Needs `capabilities.stage` and `limits.staged_effects`. */
     suppress(scope: "all" | "stream" | { topic: string }, reason?: Reason): void;
-    /** Needs `capabilities: {forms: true}`. False if the text is empty or over 1,024 bytes. */
+    /**
+     * Keeps the text with the opt-out. Returns false, and keeps nothing, if the text is empty or
+     * over 1,024 bytes. Needs `capabilities: {forms: true}`.
+     */
     attachFeedback(text: string): boolean;
   }
+}
 
+// --- forward ------------------------------------------------------------------------------------
+// See Docs/functions/forwarding.md and Docs/sending/change-feed.md.
+
+declare module "quell" {
   /** An entry of the change feed. */
   export interface Change {
     readonly cursor: string;
@@ -157,6 +217,7 @@ declare module "quell" {
     method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
     /** Appended to the path of --to; starts with / or ?. */
     path?: string;
+    /** The content type is application/json unless you set one, or `body` is a form. */
     headers?: HeadersInit;
     /** Sent as JSON. Give either this or `body`. */
     json?: unknown;
@@ -165,17 +226,17 @@ declare module "quell" {
     accept?: number[];
   }
 
-  type Awaitable<Value> = Value | Promise<Value>;
+  /**
+   * One request, up to 8, or null to skip the change. Undefined is an error, so a forgotten
+   * `return` cannot drop an opt-out. A Request has a relative URL. It defaults to GET, which cannot
+   * have a body, and sends a string body as text/plain.
+   */
   export type Deliveries = Delivery | Request | (Delivery | Request)[] | null;
+}
 
-  /** The default export. The `kind` in function.yaml decides which method Quell calls. */
-  export interface Handlers {
-    check?(message: Message, ctx: CheckContext): Awaitable<Verdict>;
-    fetch?(request: Request, env: Env, ctx: Context): Awaitable<Response>;
-    /** Return null to skip the change. */
-    forward?(change: Change, env: Env): Awaitable<Deliveries>;
-  }
+// --- The module "quell" -------------------------------------------------------------------------
 
+declare module "quell" {
   /** Text that `html` does not escape again. As a body, it sets the content type text/html. */
   class Html {
     private constructor();
@@ -183,7 +244,10 @@ declare module "quell" {
     toString(): string;
   }
 
-  /** Escapes each value. Arrays are joined; null, undefined and false are left out. */
+  /**
+   * Escapes & < > " and ' in each value. Arrays are joined; null, undefined and false are left out.
+   * Put attribute values in quotes. It does not make a value safe inside <script> or as a URL.
+   */
   export const html: {
     (parts: TemplateStringsArray, ...values: unknown[]): Html;
     /** Marks trusted text as HTML. */
@@ -220,6 +284,9 @@ declare module "quell" {
   }
 }
 
+// --- LookupTable --------------------------------------------------------------------------------
+// Any kind of function, and test files, can read tables. See Docs/functions/lookup-tables.md.
+
 /** A table that function.yaml lists under `tables`. */
 declare class LookupTable {
   /** Throws a RangeError if there is no table of this name. */
@@ -230,7 +297,9 @@ declare class LookupTable {
   get(key: string | { readonly local: string; readonly domain: string }): string | undefined;
 }
 
+// --- Imported files -----------------------------------------------------------------------------
 // An imported file is its text, or for an image a `data:` URL.
+
 declare module "*.css" { const text: string; export default text; }
 declare module "*.html" { const text: string; export default text; }
 declare module "*.txt" { const text: string; export default text; }
@@ -241,11 +310,16 @@ declare module "*.png" { const url: string; export default url; }
 declare module "*.svg" { const url: string; export default url; }
 declare module "*.webp" { const url: string; export default url; }
 
+// --- The module "quell:test" --------------------------------------------------------------------
+// This module exists only in test files. See Docs/functions/write-and-test.md.
+
 declare module "quell:test" {
   import type { Context, Link, Message } from "quell";
 
+  /** Defines a test. `body` may be async. */
   export function test(name: string, body: () => unknown): void;
 
+  /** Strict assertions. */
   export const assert: {
     ok(value: unknown, message?: string): void;
     equal(actual: unknown, expected: unknown): void;
@@ -262,6 +336,61 @@ declare module "quell:test" {
   export function context(changes?: { now?: number; path?: string; link?: Partial<Link> }):
     Context & { suppressions: unknown[]; feedback: string | null };
 }
+
+// --- crypto.subtle ------------------------------------------------------------------------------
+
+type BufferSource = ArrayBuffer | ArrayBufferView;
+type HashName = "SHA-1" | "SHA-256" | "SHA-384" | "SHA-512";
+type HashAlgorithm = HashName | { name: HashName };
+type SignatureName = "HMAC" | "Ed25519" | "RSASSA-PKCS1-v1_5";
+type KeyUsage = "sign" | "verify";
+
+declare class CryptoKey {
+  private constructor();
+  readonly type: "secret" | "public";
+  readonly extractable: boolean;
+  readonly algorithm: {
+    name: string; hash?: { name: HashName }; length?: number; namedCurve?: string;
+    modulusLength?: number;
+  };
+  readonly usages: readonly KeyUsage[];
+}
+
+/**
+ * `crypto` exists only in a bundle that contains the words `crypto` and `subtle`. Hashing and
+ * verifying count against `deadline_ms`.
+ */
+declare const crypto: {
+  readonly subtle: {
+    digest(algorithm: HashAlgorithm, data: BufferSource): Promise<ArrayBuffer>;
+    /** An empty key is an error. */
+    importKey(
+      format: "raw" | "jwk", key: BufferSource | { kty: string; k?: string; alg?: string },
+      algorithm: { name: "HMAC"; hash: HashAlgorithm }, extractable: boolean,
+      usages: readonly KeyUsage[]): Promise<CryptoKey>;
+    /**
+     * Imports a public key. The bundle must contain the algorithm's name. An RSA key has 1,024 to
+     * 4,096 bits, and no "raw" format. A key whose point is not on its curve verifies nothing.
+     */
+    importKey(
+      format: "raw" | "spki" | "jwk", key: BufferSource | object,
+      algorithm: "Ed25519" | { name: "Ed25519" } | { name: "ECDSA"; namedCurve: "P-256" }
+        | { name: "RSASSA-PKCS1-v1_5"; hash: "SHA-256" | { name: "SHA-256" } },
+      extractable: boolean, usages: readonly "verify"[]): Promise<CryptoKey>;
+    sign(algorithm: "HMAC" | { name: "HMAC" }, key: CryptoKey, data: BufferSource):
+      Promise<ArrayBuffer>;
+    /**
+     * An HMAC must be whole. An ECDSA signature is r and s in 64 bytes, as in a JSON Web Token; it
+     * is not DER.
+     */
+    verify(
+      algorithm: SignatureName | { name: SignatureName }
+        | { name: "ECDSA"; hash: "SHA-256" | { name: "SHA-256" } },
+      key: CryptoKey, signature: BufferSource, data: BufferSource): Promise<boolean>;
+  };
+};
+
+// --- Web APIs -----------------------------------------------------------------------------------
 
 type HeadersInit = Iterable<readonly string[]> | Record<string, string>;
 type BodyInit =
@@ -327,8 +456,13 @@ declare abstract class QuellBody {
 }
 
 declare class Request extends QuellBody {
+  /** Accepts a relative URL. Throws if the body is a plain object or an array. */
   constructor(input: string | URL | Request, init?: RequestInit);
   readonly method: string;
+  /**
+   * A handler's request starts with https://quell.invalid, because a function is not told the host
+   * name. Quell removes that placeholder from a Location header.
+   */
   readonly url: string;
   clone(): Request;
 }
@@ -353,44 +487,6 @@ declare class TextDecoder {
   readonly encoding: string;
   decode(bytes?: ArrayBuffer | ArrayBufferView): string;
 }
-
-type BufferSource = ArrayBuffer | ArrayBufferView;
-type HashName = "SHA-1" | "SHA-256" | "SHA-384" | "SHA-512";
-type HashAlgorithm = HashName | { name: HashName };
-type SignatureName = "HMAC" | "Ed25519" | "RSASSA-PKCS1-v1_5";
-type KeyUsage = "sign" | "verify";
-
-declare class CryptoKey {
-  private constructor();
-  readonly type: "secret" | "public";
-  readonly extractable: boolean;
-  readonly algorithm: {
-    name: string; hash?: { name: HashName }; length?: number; namedCurve?: string;
-    modulusLength?: number;
-  };
-  readonly usages: readonly KeyUsage[];
-}
-
-declare const crypto: {
-  readonly subtle: {
-    digest(algorithm: HashAlgorithm, data: BufferSource): Promise<ArrayBuffer>;
-    importKey(
-      format: "raw" | "jwk", key: BufferSource | { kty: string; k?: string; alg?: string },
-      algorithm: { name: "HMAC"; hash: HashAlgorithm }, extractable: boolean,
-      usages: readonly KeyUsage[]): Promise<CryptoKey>;
-    importKey(
-      format: "raw" | "spki" | "jwk", key: BufferSource | object,
-      algorithm: "Ed25519" | { name: "Ed25519" } | { name: "ECDSA"; namedCurve: "P-256" }
-        | { name: "RSASSA-PKCS1-v1_5"; hash: "SHA-256" | { name: "SHA-256" } },
-      extractable: boolean, usages: readonly "verify"[]): Promise<CryptoKey>;
-    sign(algorithm: "HMAC" | { name: "HMAC" }, key: CryptoKey, data: BufferSource):
-      Promise<ArrayBuffer>;
-    verify(
-      algorithm: SignatureName | { name: SignatureName }
-        | { name: "ECDSA"; hash: "SHA-256" | { name: "SHA-256" } },
-      key: CryptoKey, signature: BufferSource, data: BufferSource): Promise<boolean>;
-  };
-};
 
 interface Uint8ArrayConstructor {
   /** Throws a SyntaxError for anything but pairs of hexadecimal digits. */

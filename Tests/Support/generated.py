@@ -34,3 +34,21 @@ def table(header: list[str], rows: list[list[str]]) -> str:
         return "| " + " | ".join(" ".join(c.split()).replace("|", "\\|") for c in cells) + " |\n"
 
     return line(header) + "|---" * len(header) + "|\n" + "".join(map(line, rows))
+
+
+def included(source: Path, comment: str, language: str) -> str:
+    """A source file as the sections of a page in Docs/reference.
+
+    Each comment `--- Title ---` begins a section. The comment lines directly below it become
+    prose, in which the paths of pages are links. The rest of the section is a code block.
+    """
+    sections = re.findall(
+        rf"(?ms)^{comment} --- ([^\n]+) -+\n(.*?)^\n(.*?)(?=^{comment} --- |\Z)",
+        source.read_text())
+    text = ""
+    for title, prose, code in sections:
+        prose = re.sub(rf"(?m)^{comment} ", "", prose)
+        prose = re.sub(r"\bDocs/(\S+\.md)", r"[\1](../\1)", prose)
+        prose = re.sub(r"\bDeploy/\S+\.md", r"[\g<0>](../../\g<0>)", prose)
+        text += f"## {title}\n\n{prose}".rstrip() + f"\n\n```{language}\n{code.strip()}\n```\n\n"
+    return text

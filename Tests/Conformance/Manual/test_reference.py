@@ -1,78 +1,83 @@
-"""Docs/reference has all that the program itself tells of: verbs, flags, keys, exit codes."""
+"""The reference pages are written from their sources, and the manual's links lead somewhere."""
 
 import json
 import re
 
 import pytest
 
+import generated
 from cluster import ROOT, quell
 
 REFERENCE = ROOT / "Docs" / "reference"
-COMMANDS = (REFERENCE / "command-line.md").read_text()
-KEYS = (REFERENCE / "configuration.md").read_text()
-# Said once for all verbs, and what every program has.
-COMMON = {"cluster", "context", "file", "json", "help", "version", "ca-file", "client-cert",
-          "client-key"}
-# `add`, `list` and `rm` of these are said in one sentence.
-REGISTERS = {"tenant", "stream", "topic", "key", "link-key", "deployer"}
+COMMANDS = REFERENCE / "command-line.md"
+EXAMPLE = ROOT / "quell.example.yaml"
 
 
-def verbs(command, above=()):
-    """Path and long flags of each verb that `--help` shows, deepest ones alone."""
+def leaves(command, above=()):
+    """Each visible command that can be run: its words, and its part of the help's dump."""
     for below in command.get("subcommands", []):
-        if not below.get("shouldDisplay", True) or below["commandName"] == "help":
-            continue
-        is_default = below["commandName"] == command.get("defaultSubcommand")
-        path = above if is_default else (*above, below["commandName"])
-        if len(below.get("subcommands", [])) > 1:
-            yield from verbs(below, path)
-            continue
-        names = [name for one in below.get("arguments", []) for name in one.get("names") or []]
-        yield " ".join(path), {name["name"] for name in names if name["kind"] == "long"}
+        if below["shouldDisplay"] and below["commandName"] != "help":
+            is_default = below["commandName"] == command.get("defaultSubcommand")
+            path = (*above, f"[{below['commandName']}]" if is_default else below["commandName"])
+            if "subcommands" in below:
+                yield from leaves(below, path)
+            else:
+                yield " ".join(path), below
+
+
+def flags(command):
+    return {name["name"] for argument in command["arguments"]
+            for name in argument.get("names") or [] if name["kind"] == "long"}
 
 
 @pytest.fixture(scope="module")
-def told():
-    """What the program says of itself."""
+def commands():
     done = quell("--experimental-dump-help")
     assert done.returncode == 0, done
-    found = dict(verbs(json.loads(done.stdout)["command"]))
-    assert len(found) > 50, found
+    found = dict(leaves(json.loads(done.stdout)["command"]))
+    assert len(found) > 90, found
     return found
 
 
-def section(verb):
-    """The parts of the page that have a row for this verb."""
-    first = re.escape(verb.split(" ")[0])
-    parts = re.split(r"(?m)^## ", COMMANDS)
-    return "\n".join(part for part in parts if re.search(rf"(?m)^\|.*`{first}\b", part))
+def test_command_line(commands):
+    """Each command has a row, in the groups of `quell --help`."""
+    text, listed = "", []
+    for title, lines in re.findall(r"(?m)^(.+) SUBCOMMANDS:\n((?: .*\n)+)", quell("--help").stdout):
+        group = re.findall(r"(?m)^  (\S+)", lines)
+        names = [name for name in commands if name.split()[0] in group]
+        rows = [[f"`{name}`", commands[name]["abstract"]] for name in names]
+        text += f"## {title.capitalize()} commands\n\n"
+        text += generated.table(["Command", "Description"], rows) + "\n"
+        listed += names
+    assert sorted(listed) == sorted(commands)
+    generated.check(COMMANDS, "commands", text)
+    asking = ", ".join(f"`{name}`" for name in sorted(commands) if "yes" in flags(commands[name]))
+    generated.check(COMMANDS, "confirmed", f"These commands can ask for confirmation: {asking}.")
 
 
-def test_command_line(told):
-    """Each verb has its row, and each of its flags stands in that part of the page."""
-    missing = []
-    for verb, flags in told.items():
-        words = verb.split(" ")
-        is_said = words[0] in REGISTERS and words[-1] in ("add", "list", "rm")
-        if not is_said and f"`{verb}" not in COMMANDS:
-            missing.append(verb)
-        page = KEYS.replace("_", "-") if verb == "serve" else section(verb)
-        missing += [
-            f"{verb} --{flag}" for flag in flags - COMMON
-            if not re.search(rf"(`|--){flag}\b", page)]
-    assert not missing, "not in Docs/reference"
+def test_configuration():
+    generated.check(
+        REFERENCE / "configuration.md", "keys", generated.included(EXAMPLE, "#", "yaml"))
 
 
-def test_configuration(told):
-    """Each key of the example file stands in the reference; it is a flag, or the page says no."""
-    example = (ROOT / "quell.example.yaml").read_text()
-    keys = set(re.findall(r"(?m)^#? ?([a-z_]+):(?: |$)", example))
-    assert len(keys) > 30, keys
-    assert {key for key in keys if f"`{key}`" not in KEYS} == set()
-    flags = {flag.replace("-", "_") for flag in told["serve"]}
-    without = KEYS.partition("have no flags of their own")[2].partition(":")[0]
-    ports = {key for key in keys if key.endswith("_port") and key != "base_port"}
-    assert {key for key in keys - flags - ports if f"`{key}`" not in without} == set()
+def test_example_says_which_keys_have_no_flag(commands):
+    """It says so in the key's comment, or for the whole section. Ports are named together."""
+    with_flag, without = set(), set()
+    for section in EXAMPLE.read_text().split("\n# --- ")[1:]:
+        pieces = re.split(r"(?m)^(?:# )?([a-z_]+): .*\n", section)
+        for comment, key in zip(pieces[::2], pieces[1::2]):
+            has_none = ("These keys have no flags" in pieces[0]
+                        or "It has no flag" in comment.replace("\n# ", " ")
+                        or key.endswith("_port") and key != "base_port")
+            (without if has_none else with_flag).add(key.replace("_", "-"))
+    assert with_flag == flags(commands["serve"]) - {"config", "help", "version"}
+    assert without and not without & with_flag
+
+
+def test_javascript():
+    source = ROOT / "Runtime" / "JavaScriptEngine" / "quell.d.ts"
+    generated.check(
+        REFERENCE / "javascript.md", "declarations", generated.included(source, "//", "ts"))
 
 
 def test_exit_codes():
@@ -80,7 +85,7 @@ def test_exit_codes():
     source = (ROOT / "Sources" / "CommandSupport" / "Failure.swift").read_text()
     codes = re.findall(r"(?m)^    case \S+ = (\d+)$", source)
     assert len(codes) > 8, codes
-    assert [code for code in codes if f"\n| {code} |" not in COMMANDS] == []
+    assert [code for code in codes if f"\n| {code} |" not in COMMANDS.read_text()] == []
 
 
 def anchors(page):
