@@ -2,8 +2,8 @@
 //
 // A `Draft` cannot be made without a result of this one function. Only a caller's own choice, an
 // unedited export and a record that is written again use `stated`, which changes nothing. A guess
-// may stop marketing mail, but never transactional mail. Docs/concepts/data-model.md has the same
-// table.
+// may stop marketing mail, but never transactional mail. Docs/sending/provider-webhooks.md has the
+// same table.
 
 public import Suppression
 
