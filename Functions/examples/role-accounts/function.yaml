@@ -1,4 +1,5 @@
 # Denies marketing mail to role accounts and to a list of domains.
+# For up to 10,000 domains, add `isolation: warm` and `limits: {memory_pages: 64}`.
 name: role-accounts
 version: 1.0.0
 kind: check

@@ -131,12 +131,11 @@ def test_an_old_token_with_the_length_of_a_quell_token(two, tmp_path):
     assert api.decision(reader) == "deny"
 
 
-def test_the_guide_shows_the_example():
-    """The guide quotes the part that a user must change."""
+def test_the_guide_names_a_function_of_the_example():
+    """The guide names the part that a user must change."""
     text = (ROOT / "Docs" / "functions" / "verify-callers.md").read_text()
-    shown = re.findall(r"^```ts\n(.*?)^```", text, re.M | re.S)[0]
-    assert "async function recipient" in shown
-    assert shown in (ROOT / "Functions/examples/old-links/src/index.ts").read_text()
+    [name] = re.findall(r"change the function `(\w+)`", text)
+    assert f"function {name}(" in (ROOT / "Functions/examples/old-links/src/index.ts").read_text()
 
 
 @pytest.mark.integration

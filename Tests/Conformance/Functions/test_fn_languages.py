@@ -10,7 +10,7 @@ import pytest
 from cluster import DEADLINE, ROOT, Cluster, eventually, quell
 from fn import deploy, edit, fn, greet, greets, manual_example
 
-PAGE = ROOT / "Docs" / "functions" / "other-languages.md"
+PAGE = ROOT / "Docs" / "functions" / "swift.md"
 WASM = Path("/usr/lib/rustlib/wasm32-unknown-unknown")
 
 

@@ -1,4 +1,4 @@
-"""Docs/functions/custom-pages.md: a page's own form, and the feedback that it attaches to an opt-out.
+"""Docs/functions/custom-pages.md: a page's own form, and the feedback that it attaches.
 
 With QUELL_LIVE=full, 10,000 answers are read back after `kill -9`.
 """

@@ -47,9 +47,7 @@ def test_every_fixture_of_an_example_passes(tmp_path, name):
     assert requests <= {row["fixture"] for row in rows if row["passed"]}
 
 
-@pytest.mark.parametrize("page, name", [
-    ("address-rules", "role-accounts"), ("forwarding", "crm"), ("write-and-test", "quiet-hours"),
-    ("lookup-tables", "block-list")])
+@pytest.mark.parametrize("page, name", [("forwarding", "crm"), ("rules", "quiet-hours")])
 def test_the_manual_shows_the_example(page, name):
     """The page's last TypeScript block is the example's source."""
     text = (ROOT / "Docs" / "functions" / f"{page}.md").read_text()

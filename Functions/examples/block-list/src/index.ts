@@ -1,4 +1,5 @@
 // Denies marketing mail to the addresses and domains in the folder `lists`, and to subdomains.
+// The most specific entry decides, so a listed subdomain of an exception is still denied.
 
 import type { Message, Verdict } from "quell";
 
