@@ -1,4 +1,4 @@
-// What the admin listener takes and answers, route by route; Docs/reference/http.md in short.
+// What the admin listener takes and answers, route by route.
 
 import Cluster
 import Servers
@@ -380,7 +380,7 @@ extension AdminRoute: DescribedRoutes {
                 json: .object(["digest": .shortDigest]),
                 answer: .object(
                     ["name": .text, "digest": .digest, "banned": .flag],
-                    optional: ["serves": .anyObject]
+                    optional: ["serves": .replacement]
                 ),
                 .conflict,
                 .notFound
@@ -450,9 +450,9 @@ extension AdminRoute: DescribedRoutes {
                 ],
                 answer: .object([
                     "node": .text, "engine": Shape.text.orNull, "functions": .list(.function),
-                    "activations": .list(.anyObject), "versions": .list(.anyObject),
-                    "banned": .list(.anyObject), "figures": .list(.functionFigures),
-                    "fleet_reports": .flag,
+                    "activations": .list(.listedActivation), "versions": .list(.listedVersion),
+                    "banned": .list(.object(["name": .text, "digest": .digest])),
+                    "figures": .list(.functionFigures), "fleet_reports": .flag,
                 ])
             )
         }
@@ -473,6 +473,7 @@ extension AdminRoute: DescribedRoutes {
             )
         case .addTenant:
             .addingItem(
+                "Create a tenant, or restore a deleted one with `restore`.",
                 .object(
                     ["name": .name],
                     optional: ["restore": Shape.flag.orNull, "starter": Shape.flag.orNull]
@@ -483,14 +484,17 @@ extension AdminRoute: DescribedRoutes {
                 ]
             )
         case .endTenant:
-            .endingItem([
-                tenant,
-                Parameter(
-                    "erase",
-                    .words(["true", "false"]),
-                    "Also erase its recipients' evidence, external IDs and history."
-                ),
-            ])
+            .endingItem(
+                "tenant",
+                [
+                    tenant,
+                    Parameter(
+                        "erase",
+                        .words(["true", "false"]),
+                        "Also erase its recipients' evidence, external IDs and history."
+                    ),
+                ]
+            )
         case .streams:
             .rows(
                 "streams",
@@ -505,19 +509,21 @@ extension AdminRoute: DescribedRoutes {
             )
         case .addStream:
             .addingItem(
+                "Create a stream, or restore a deleted one.",
                 .object(
                     ["tenant": .text, "name": .name],
                     optional: [
                         "class": Shape.words(["marketing", "transactional"]).orNull,
                         "essential": Shape.flag.orNull.described(
-                            "Required for a new transactional stream."
+                            "Whether it continues after an unsubscribe. A new transactional "
+                                + "stream needs this field."
                         ),
                     ]
                 ),
                 ["tenant": .text, "name": .text, "id": .text, "class": .text],
                 optional: ["essential": .flag, "warning": .text]
             )
-        case .endStream: .endingItem([tenant, stream])
+        case .endStream: .endingItem("stream", [tenant, stream])
         case .topics:
             .rows(
                 "topics",
@@ -530,13 +536,15 @@ extension AdminRoute: DescribedRoutes {
             )
         case .addTopic:
             .addingItem(
+                "Create a topic, or restore a deleted one.",
                 .object(["tenant": .text, "stream": .text, "name": .name]),
                 ["tenant": .text, "stream": .text, "name": .text, "id": .text]
             )
         case .endTopic:
-            .endingItem([
-                tenant, stream, Parameter("topic", .text, "The topic's name.", isRequired: true),
-            ])
+            .endingItem(
+                "topic",
+                [tenant, stream, Parameter("topic", .text, "The topic's name.", isRequired: true)]
+            )
         case .addKey:
             .adding(
                 .object(
@@ -624,16 +632,17 @@ extension Operation {
     }
 
     fileprivate static func adding(_ body: Shape, _ answer: Shape) -> Operation {
-        Operation("Create the resource.", json: body, answer: answer, .notFound, .conflict)
+        Operation("Create an API key.", json: body, answer: answer, .notFound, .conflict)
     }
 
     fileprivate static func addingItem(
+        _ summary: String,
         _ body: Shape,
         _ answer: KeyValuePairs<String, Shape>,
         optional: KeyValuePairs<String, Shape> = [:]
     ) -> Operation {
         Operation(
-            "Create the resource, or restore a deleted one; a tenant only with `restore`.",
+            summary,
             json: body,
             answer: .object(answer, optional: ["restored": .flag], alsoOptional: optional),
             .notFound,
@@ -642,9 +651,9 @@ extension Operation {
         )
     }
 
-    fileprivate static func endingItem(_ query: [Parameter]) -> Operation {
+    fileprivate static func endingItem(_ kind: String, _ query: [Parameter]) -> Operation {
         Operation(
-            "Delete the resource. Its suppressions and links remain.",
+            "Delete a \(kind). Its suppressions and links remain.",
             query: query,
             answer: .object(
                 ["name": .text, "deleted": .flag],
@@ -688,11 +697,11 @@ extension Operation {
         query: [.ofTenant, Parameter("after", .text, "The `next` value of the previous page.")],
         as: "application/x-ndjson",
         .notFound
-    )
+    ).withLines(.tenantExportLine)
 
     fileprivate static func ending(_ query: [Parameter]) -> Operation {
         Operation(
-            "Permanently delete the resource. Its name cannot be used again.",
+            "Permanently revoke an API key. Its name cannot be used again.",
             query: query,
             answer: .object(["name": .text, "deleted": .flag]),
             .notFound,
@@ -704,7 +713,7 @@ extension Operation {
 extension Shape {
     fileprivate static let activated = object(
         ["name": text, "digest": digest.orNull, "generation": count],
-        optional: ["trial": anyObject]
+        optional: ["trial": runningTrial]
     ).named("Activation")
     fileprivate static let trial = object(
         ["name": text, "percent": whole(0...100)],
@@ -780,6 +789,14 @@ extension Shape {
     private static let compared = object([
         "differences": count, "conflicts": count, "pushed": count, "pulled": count,
     ])
+    fileprivate static let replacement: Shape = object([
+        "name": text, "digest": digest.orNull, "source": words(["deployed", "built-in", "none"]),
+    ])
+    private static let joinProgress: Shape = object([
+        "percent": count, "writes": count, "of": count, "bytes": count, "bytes_per_second": count,
+        "compared": count, "missing": count,
+    ])
+    private static let offline: Shape = object(["from": time.orNull, "until": time.orNull])
     fileprivate static let status = object(
         [
             "name": text, "node_id": id, "epoch": id, "zone": text, "region": text,
@@ -794,8 +811,8 @@ extension Shape {
                 "runs": count, "disk": count,
                 "refused": list(object(["address": text, "speaks": text])),
             ]),
-            "joining": anyObject.orNull, "restored": anyObject.orNull,
-            "off": anyObject.orNull, "last_damage": time.orNull, "mended": count,
+            "joining": joinProgress.orNull, "restored": object(["whole_until": time.orNull]).orNull,
+            "off": offline.orNull, "last_damage": time.orNull, "mended": count,
             "peers": list(
                 object([
                     "name": text, "state": text, "rtt_ms": number.orNull, "behind": count,

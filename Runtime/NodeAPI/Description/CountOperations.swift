@@ -58,6 +58,7 @@ extension Operation {
             optional: [
                 "stream": .text, "topic": Shape.text.orNull, "rule": Shape.text.orNull,
                 "outcome": Shape.words(["skip", "error"]).orNull,
+                "attributes": SenderFields.attributes, "tag": Shape.text.orNull,
             ]
         ),
         answer: .object(["outcomes": .list(.text)])

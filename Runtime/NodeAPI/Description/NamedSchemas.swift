@@ -44,16 +44,22 @@ struct NamedSchemas {
             return .object(
                 (keyword.value.members ?? []).map { property in
                     let own: String = name + NamedSchemas.typeName(property.name)
-                    return JSONMember(
-                        name: property.name,
-                        value: referring(property.value, as: own)
-                    )
+                    let schema: JSONValue = referring(property.value, as: own)
+                    let meaning: String? =
+                        property.value["description"]?.string
+                        ?? Meanings.of(property.name, in: name)
+                    guard schema["description"] == nil, let meaning else {
+                        return JSONMember(name: property.name, value: schema)
+                    }
+                    let described: Shape = Shape(json: schema).described(meaning)
+                    return JSONMember(name: property.name, value: described.json)
                 }
             )
         case "items":
             let ending: Int = name.hasSuffix("xes") ? 2 : name.hasSuffix("s") ? 1 : 0
             let singular: String = ending > 0 ? String(name.dropLast(ending)) : name + "Item"
             return referring(keyword.value, as: singular)
+        case "x-line": return referring(keyword.value, as: name + "Line")
         case "anyOf":
             let forms: [JSONValue] = keyword.value.array ?? []
             return .array(forms.map { referring($0, as: name + suffix(of: $0, among: forms)) })

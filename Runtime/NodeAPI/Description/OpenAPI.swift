@@ -117,6 +117,9 @@ package enum OpenAPI {
             JSONMember(name: "security", value: row.access.security),
             JSONMember(name: "x-access", value: .string(row.access.words)),
         ]
+        if let notes: String = Meanings.notes(on: "\(route)-\(word)") {
+            members.append(JSONMember(name: "description", value: .string(notes)))
+        }
         if row.allowsPlatform {
             members.append(JSONMember(name: "x-admin-roles", value: .array([.string("platform")])))
         }
@@ -199,23 +202,25 @@ extension Access {
         }
     }
 
-    /// The same for people; Docs/concepts/security-model.md has its table from here.
+    /// The same for people; the manual shows it as each route's credential.
     fileprivate var words: String {
         switch self {
-        case .anybody: "anybody who reaches the port"
-        case .link: "whoever has the link"
+        case .anybody: "none"
+        case .link: "the token in the link"
         case .key(let scopes, let narrower):
             "an API key of scope `\(scopes.words.joined(separator: "` and `"))`"
                 + (narrower.map { " or `\($0.words[0])`" } ?? "")
         case .staging(let scopes, let narrower):
-            "anybody; where the function may stage suppressions, an API key of scope "
+            "none, or if the function can suppress, a webhook signature or an API key of scope "
                 + "`\(scopes.words[0])` or `\(narrower.words[0])`"
         case .admin: "an admin key"
         case .viewing: "an admin key, or an API key of scope `view` or `support` for its own tenant"
         case .supporting: "an admin key, or an API key of scope `support` for its own tenant"
         case .listingAddresses: "an API key of scope `addresses` with `view` or `support`"
         case .deploying: "an admin key, or an API key of scope `deploy` for that function"
-        case .deployer: "an admin key or that one, with what a trusted deployer has signed"
+        case .deployer:
+            "an admin key, or an API key of scope `deploy` for that function; a trusted deployer "
+                + "must have signed the version"
         case .signingUp: "an admin key, or an API key of scope `signup` for the tenants it creates"
         }
     }
@@ -238,7 +243,7 @@ extension Operation {
             fields.append(
                 .object([
                     "name": .string("Idempotency-Key"), "in": .string("header"),
-                    "description": .string("The node ignores a repeat of this write for 24 hours."),
+                    "description": .string("For 24 hours, the same node ignores a repeat."),
                     "schema": Shape.text(atMost: Limits.idempotencyKeyBytes).json,
                 ])
             )

@@ -58,7 +58,7 @@ extension Operation {
     static let traffic = Operation(
         "Get this node's traffic per minute for the last day, and each tenant's latest import.",
         answer: .object([
-            "minutes": .anyObject, "at": .time,
+            "minutes": .minutes, "at": .time,
             "imports": .list(
                 .object(["tenant": .text, "rows": .count, "first": .time, "last": .time])
             ),
@@ -77,5 +77,13 @@ extension Parameter {
 }
 
 extension Shape {
+    fileprivate static let minutes: Shape = object(
+        [:],
+        optional: [
+            "clicks": list(count), "acknowledged": list(count), "refused": list(count),
+            "allowed": list(count), "denied": list(count), "unknown": list(count),
+            "seen": list(count), "late": list(count),
+        ]
+    )
     fileprivate static let head = object(["number": count, "head": digest, "sealed": time])
 }

@@ -1,4 +1,4 @@
-// What the public listener takes and answers, route by route; Docs/reference/http.md in short.
+// What the public listener takes and answers, route by route.
 
 import Servers
 import Suppression
@@ -166,7 +166,7 @@ extension PublicRoute: DescribedRoutes {
                 ],
                 as: "application/x-ndjson",
                 .conflict
-            )
+            ).withLines(.exportRow)
         case .recipients: .recipients
         case .fillAddresses: .fillAddresses
         case .changes: .changes
@@ -267,6 +267,7 @@ extension Operation {
             Parameter("address", .text, "The recipient. Can be repeated.", isRequired: true),
             Parameter("message", .text, "A message ID, so that a frequency cap counts it once."),
             Parameter("tag", .tag, "The campaign under which allows are counted."),
+            Parameter("uncounted_tag", .text, "A campaign tag that only the rules see."),
             Parameter("preview", .flag, "Spend no frequency cap, and count no allows."),
             Parameter("refuse_caps", .flag, "Return 400 where a frequency cap would count."),
             .signed,
@@ -285,9 +286,7 @@ extension Operation {
                 "topic": SenderFields.topic, "message": SenderFields.message,
                 "tag": Shape.tag.orNull, "attributes": SenderFields.attributes,
                 "preview": SenderFields.preview,
-                "refuse_caps": Shape.flag.orNull.described(
-                    "Returns 400, and counts nothing, where a frequency cap would count the mail."
-                ),
+                "refuse_caps": Shape.flag.orNull, "uncounted_tag": .any,
             ]
         ),
         answer: .checked,
@@ -303,7 +302,8 @@ extension Operation {
             optional: [
                 "topic": SenderFields.topic, "refs": SenderFields.refs,
                 "message": SenderFields.message, "tag": Shape.text.orNull,
-                "attributes": SenderFields.attributes,
+                "attributes": SenderFields.attributes, "refuse_caps": Shape.flag.orNull,
+                "uncounted_tag": .any, "tag_links": Shape.flag.orNull,
             ]
         ),
         answer: .object(
@@ -320,50 +320,115 @@ extension Operation {
     fileprivate static let changes = Operation(
         "Read the change feed. Without a cursor, it starts with all current records.",
         query: [
-            Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
+            Parameter(
+                "after",
+                .text,
+                "The last `cursor` that you received. Without it, the feed starts with all "
+                    + "current records, and with `$` it has only future changes. The header "
+                    + "`Last-Event-ID` overrides it."
+            ),
             Parameter("stream", .text, "Limit the feed to this stream. The default is all."),
             Parameter("refs", .words(["recipient"]), "No effect: `ref` is always filled in."),
-            Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
+            Parameter(
+                "wait",
+                .text,
+                "How long to wait for new changes, such as `30s`. The maximum is 300 "
+                    + "seconds."
+            ),
             .include,
         ],
         as: "application/x-ndjson",
         .notFound,
         .conflict
-    ).with { $0.answer.append(("text/event-stream", .text)) }
+    ).withLines(.feedEntry).with { $0.answer.append(("text/event-stream", .text)) }
 
     fileprivate static let allChanges = Operation(
         "Read the change feed of all tenants. Each entry also has `tenant`.",
         query: [
-            Parameter("after", .text, "The last `cursor` received. Omit it to start over."),
+            Parameter(
+                "after",
+                .text,
+                "The last `cursor` that you received. Without it, the feed starts with all "
+                    + "current records, and with `$` it has only future changes. The header "
+                    + "`Last-Event-ID` overrides it."
+            ),
             Parameter("refs", .words(["recipient"]), "No effect: `ref` is always filled in."),
-            Parameter("wait", .text, "How long to wait for new changes, such as `30s`."),
+            Parameter(
+                "wait",
+                .text,
+                "How long to wait for new changes, such as `30s`. The maximum is 300 "
+                    + "seconds."
+            ),
             Parameter("include", .words(["exceptions"]), "Also list exceptions."),
         ],
         as: "application/x-ndjson"
-    ).with { $0.answer.append(("text/event-stream", .text)) }
+    ).withLines(.feedEntry).with { $0.answer.append(("text/event-stream", .text)) }
 
     fileprivate static let importList = Operation(
         "Suppress the addresses in a list. The node detects the format from the content.",
         query: [
             Parameter("stream", .nameOrAll, "The stream. Optional if the rows name their own."),
             Parameter("topic", .text, "The topic. The default is the whole stream."),
-            Parameter("reason", .reason, "The reason for rows that have none."),
-            Parameter("column", .text, "The address column. Detected if omitted."),
+            Parameter(
+                "reason",
+                .reason,
+                "The reason for rows that have none. The default is `import`, or `manual` "
+                    + "for a transactional stream. A whole essential stream needs a reason."
+            ),
+            Parameter(
+                "column",
+                .text,
+                "The address column, by name or by number from 1. The node detects it by "
+                    + "default."
+            ),
             Parameter("ref", .text, "The column that holds your external IDs."),
             Parameter("all", .flag, "Suppress every row, whatever its columns say."),
-            Parameter("where", .text, "`COLUMN=VALUE`: a value that means opt-out. Repeatable."),
-            Parameter("only", .text, "Like `where`, but no other value counts. Repeatable."),
-            Parameter("ignore_column", .text, "A column that is not read. Repeatable."),
+            Parameter(
+                "where",
+                .text,
+                "A value that means opt-out, as `COLUMN=VALUE`. Repeat it for several "
+                    + "values."
+            ),
+            Parameter(
+                "only",
+                .text,
+                "This works like `where`, but no other value counts as an opt-out."
+            ),
+            Parameter(
+                "ignore_column",
+                .text,
+                "A column that says nothing about opt-outs. Repeat it for several columns."
+            ),
             Parameter("contacts", .flag, "The list has subscribers, so every row needs a state."),
-            Parameter("skip_never_subscribed", .flag, "Skip or suppress who has never subscribed."),
+            Parameter(
+                "skip_never_subscribed",
+                .flag,
+                "`true` skips contacts who have never subscribed, and `false` suppresses "
+                    + "them. Without the parameter, their rows are doubtful."
+            ),
             Parameter("strict", .flag, "`false` guesses what a doubtful column means."),
             Parameter("charset", .text, "The encoding of a list that is not UTF-8 or UTF-16."),
             Parameter("stream_column", .text, "The column of each row's stream, or `none`."),
             Parameter("topic_column", .text, "The column of each row's topic, or `none`."),
             Parameter("allow_erasure", .flag, "Let a row's reason erase the recipient's data."),
-            Parameter("verbatim", .flag, "Suppress no second spelling of a valid address."),
-            Parameter("inferred", .flag, "The stream is a guess: block no transactional mail."),
-            Parameter("skip_resubscribed", .flag, "Skip all rows older than a consent, or none."),
+            Parameter(
+                "verbatim",
+                .flag,
+                "Suppress no second spelling, such as `carl@` for `-carl@`."
+            ),
+            Parameter(
+                "inferred",
+                .flag,
+                "`true` says that `stream` is a guess, so opt-outs and blocks stop no "
+                    + "transactional mail."
+            ),
+            Parameter(
+                "skip_resubscribed",
+                .flag,
+                "By default, the node skips a row whose opt-out is known to be earlier than "
+                    + "the recipient's consent to the same mail. `true` trusts any date, and "
+                    + "`false` stores every row."
+            ),
             Parameter("opt_out_dates", .flag, "Every date in the list is that of the opt-out."),
             Parameter("domain_rules", .flag, "Import rows such as `*@example.com` as rules."),
             Parameter(
@@ -372,8 +437,20 @@ extension Operation {
                 "Store the rows of an address export in the marketing `stream` as well."
             ),
             Parameter("identify", .text, "Add `cluster`, `tenant` and `pepper` to the response."),
-            Parameter("id", .text, "Continue the import with this ID."),
-            Parameter("undo", .text, "Undo the import with this ID, or with this start time."),
+            Parameter(
+                "id",
+                .text,
+                "The `id` of an earlier response. This request then counts as part of that "
+                    + "import. To get an ID in advance, import a list that has only a header, "
+                    + "with `identify`."
+            ),
+            Parameter(
+                "undo",
+                .text,
+                "The ID of an import to undo; the node then ignores the body. With the "
+                    + "import's start time instead, send the same list again. It needs the scope "
+                    + "`consent` too."
+            ),
         ],
         answer: .imported,
         .notFound,
@@ -417,7 +494,7 @@ extension Shape {
             "consents": list(object(["at": time.orNull, "evidence": anyObject.orNull])),
         ]
     ).named("SuppressionRecord")
-    fileprivate static let happening = object(
+    static let happening: Shape = object(
         [
             "at": time.orNull, "event": words(["suppressed", "lifted"]), "stream": text.orNull,
             "topic": text.orNull, "reason": text, "id": text,
@@ -434,9 +511,9 @@ extension Shape {
             ),
         ]
     ).named("HistoryEntry")
-    fileprivate static let incompleteRecord: Shape = object([
+    static let incompleteRecord: Shape = object([
         "stream": text.orNull, "topic": text.orNull, "reason": text, "id": text.orNull,
-    ])
+    ]).named("HistoryResponseIncompleteItem")
     fileprivate static let link = object(
         ["token": text, "url": text, "headers": SenderFields.headers],
         optional: ["return_path": text]
@@ -474,7 +551,7 @@ extension Shape {
             "rejected": list(object(["line": count, "why": text]).named("RejectedRow")),
         ],
         optional: [
-            "valid_rejected": count,
+            "valid_rejected": count, "doubtful": tally,
             "skipped": tally, "dates_left_out": tally, "reasons_left_out": tally,
             "refs_left_out": tally, "copy_to_stream": flag, "essential": flag,
             "streams": list(text),

@@ -1,6 +1,6 @@
 // The body fields that a sender can misread, each with a description for the OpenAPI document.
 //
-// Docs/reference/http.md describes all fields.
+// The meanings of the other fields are in the folder Meanings.
 
 import Suppression
 import Wire
@@ -16,7 +16,8 @@ enum SenderFields {
         "A message ID, so that a frequency cap counts repeated checks of one message once."
     )
     static let preview: Shape = Shape.flag.orNull.described(
-        "Spends no frequency cap and counts no allows, so never send on the result."
+        "With `true`, the check spends no frequency cap and counts no allows, so never send on "
+            + "the result. It cannot be combined with `signed`."
     )
     static let attributes: Shape = Shape.either(
         Shape.anyObject.orNull,
@@ -98,7 +99,7 @@ enum SenderFields {
         "The records that still stop this mail after the consent."
     )
     static let version: Shape = Shape.text.described(
-        "Names the opt-outs that this response shows. Pass it back to resubscribe."
+        "This value names the opt-outs that the response shows. Pass it back to resubscribe."
     )
     static let observedVersion: Shape = Shape.text.orNull.described(
         "The `version` that the recipient's form was built from. A later opt-out stays."

@@ -6,7 +6,7 @@ import Wire
 
 extension AdminRoute {
     var siteKey: Operation {
-        let tenants: Shape = Shape.list(.text).orNull.described("Null for all tenants.")
+        let tenants: Shape = Shape.list(.text).orNull
         switch self {
         case .siteKeys:
             let row: Shape = .object([
