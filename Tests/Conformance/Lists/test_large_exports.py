@@ -1,0 +1,71 @@
+"""Exports that are joined with a list through temporary files, in memory that does not grow."""
+
+import csv
+import json
+from collections.abc import Callable
+from pathlib import Path
+
+from cluster import Cluster
+from subscriber import run
+from usage import measured
+
+DOMAIN = ".".join(["d" * 58] * 3) + ".example"
+"""Long rows fill the buffers of 4 MiB with few records."""
+
+
+def person(number: int) -> str:
+    return f"{number:060d}@{DOMAIN}"
+
+
+def ref(address: str) -> str:
+    return "c" + address[:60]
+
+
+def suppress(one: Cluster, numbers: range) -> None:
+    rows = "".join(f"{address},{ref(address)}\n" for address in map(person, numbers))
+    run(one, "import", "-", "--stream", "marketing", "--ref-column", "id",
+        stdin="email,id\n" + rows)
+
+
+def test_results_and_memory(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
+    one, listed, output = fresh(), tmp_path / "list.csv", tmp_path / "output"
+    joined = ["--addresses", listed, "--cluster", one.file]
+    peaks = []
+    for start, end in ((0, 22_000), (22_000, 66_000)):
+        suppress(one, range(start, end))
+        # The list lacks recipient 0, has 100 subscribers, and ends with a repeat and a respelling.
+        named = [person(number) for number in range(1, end)]
+        people = [*named, *map(person, range(end, end + 100)), named[0], named[1].upper()]
+        listed.write_text("\n".join(["email", *people]))
+        used = measured(["export", *joined], output, tmp_path)
+        assert f"{end} rows written; {end - 1} of {end} suppressed recipients matched" in used.said
+        with output.open() as file:
+            assert [(row["email"], row["ref"]) for row in csv.DictReader(file)] == [
+                (address, ref(address)) for address in (*named, named[1].upper())]
+        peaks.append(used.peak_bytes)
+    # The addresses of the 44,000 further recipients alone are 11 MB, and their rows 16 MB.
+    assert peaks[1] - peaks[0] < 10_000_000, peaks
+
+    expected = output.read_bytes()
+    used = measured(["export", *joined], output, tmp_path / "missing")
+    assert "set TMPDIR" in used.said and output.read_bytes() == expected
+
+    used = measured(["tenant", "export", "demo", *joined], output, tmp_path)
+    assert "exported 66000 recipients; 65999 found" in used.said
+    assert "does not name 1 suppressed recipient" in used.said
+    with output.open() as file:
+        assert {line["records"][0]["ref"]: line.get("address") for line in map(json.loads, file)} \
+            == {ref(person(0)): None} | {ref(address): address for address in named}
+
+
+def test_repeats_at_a_blocked_domain(fresh: Callable[..., Cluster]) -> None:
+    """Each spelling gets its own rows and then its domain's, once, in the order of the list."""
+    one = fresh()
+    run(one, "tenant", "domain-rules", "demo", "on")
+    run(one, "suppress", "--domain", "blocked.example", "--stream", "*", "--reason", "legal")
+    run(one, "suppress", "bo@blocked.example", "--stream", "marketing")
+    done = run(one, "export", "--addresses", "-", stdin="\n".join(
+        f"{name}@blocked.example" for name in ("cy", "bo", "cy", "Bo", "bo", "al")))
+    assert [(row["email"][:2], row["reason"]) for row in csv.DictReader(done.stdout.split())] == [
+        ("cy", "legal"), ("bo", "unsubscribe"), ("bo", "legal"), ("Bo", "unsubscribe"),
+        ("Bo", "legal"), ("al", "legal")]
