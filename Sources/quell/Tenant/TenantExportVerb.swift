@@ -3,8 +3,8 @@
 import ArgumentParser
 import BulkLists
 import Client
+import ClientBulk
 import CommandSupport
-import Foundation
 
 struct TenantExportVerb: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -45,43 +45,32 @@ struct TenantExportVerb: ParsableCommand {
 
     func run() throws {
         let nodes: Endpoints = try target.adminDoors()
-        var known: [String: String] = [:]
+        var printer: TenantExportPrinter = TenantExportPrinter()
         var rejectedCount: Int = 0
-        if let addresses { (known, rejectedCount) = try addressesByHash(in: addresses, nodes) }
+        if let addresses { rejectedCount = try read(addresses, nodes, into: &printer) }
         var limits: ClientLimits = ClientLimits()
         limits.answerMillis = 120_000  // after a large import, a node catches up first
-        var (count, matchedCount, gapsCount): (Int, Int, Int) = (0, 0, 0)
         var (isRestored, isErased): (Bool, Bool) = (false, false)
-        var shortenedCount: Int = 0
-        var unnamedCount: Int = 0
         var after: String?
         repeat {
-            let page: TenantExportPage
+            let page: TenantPage
             do throws(Failure) {
                 page = try nodes.call(limits: limits) { client throws(ClientError) in
-                    try client.export(tenant: name, after: after)
+                    try client.page(ofTenant: name, after: after)
                 }
+                try printer.write(page.lines)
             } catch {
-                guard count > 0 else { throw error }
+                guard printer.count > 0 else { throw error }
                 throw Failure(error.code, "\(error); the export is incomplete, so run it again")
             }
-            let lines: [String] = page.recipients.map { $0.json(address: known[$0.hash]) + "\n" }
-            do {
-                let text: String = Terminal.escaped(lines.joined())
-                try FileHandle.standardOutput.write(contentsOf: Data(text.utf8))
-            } catch { throw Failure(.configuration, "standard output cannot be written") }
-            count += lines.count
-            matchedCount += page.recipients.count { known[$0.hash] != nil }
-            unnamedCount += page.recipients.count { $0.isSuppressed && known[$0.hash] == nil }
-            gapsCount += page.recipients.count { $0.hasGap }
-            shortenedCount += page.recipients.count { $0.isShortened }
             (isRestored, isErased) = (isRestored || page.isRestored, isErased || page.isErased)
             after = page.next
         } while after != nil
-        let matches: String = addresses.map { "; \(matchedCount) found in \($0)" } ?? ""
-        note("exported \(Terminal.count(count, "recipient"))\(matches)")
+        let (gapsCount, shortenedCount): (Int, Int) = (printer.gapsCount, printer.shortenedCount)
+        let matches: String = addresses.map { "; \(printer.matchedCount) found in \($0)" } ?? ""
+        note("exported \(Terminal.count(printer.count, "recipient"))\(matches)")
         UnnamedRecipients.warn(
-            count: unnamedCount,
+            count: printer.unnamedCount,
             remedy: "before a purge, pass a list that has them with --addresses, or export stored "
                 + "addresses with `quell export --include addresses,exceptions` (restore a deleted "
                 + "tenant first)"
@@ -109,22 +98,20 @@ struct TenantExportVerb: ParsableCommand {
         if isErased || gapsCount > 0 || isRestored { finish(.unknown) }
     }
 
-    /// Reads the list, and has a node hash its addresses.
-    private func addressesByHash(
-        in path: String,
-        _ nodes: Endpoints
-    ) throws -> (known: [String: String], rejectedCount: Int) {
+    /// Reads the list, and has a node hash its addresses; returns the number of rejected rows.
+    private func read(
+        _ path: String,
+        _ nodes: Endpoints,
+        into printer: inout TenantExportPrinter
+    ) throws -> Int {
         let list: ListFile = try ListFile(path, choice)
-        var known: [String: String] = [:]
         let rejectedCount: Int = try list.forEachBatch(column: column) { batch in
             let hashes: [String?] = try nodes.call { client throws(ClientError) in
                 try client.people(batch, tenant: name)
             }
-            for case (let address, let hash?) in zip(batch, hashes) where known[hash] == nil {
-                known[hash] = address
-            }
+            printer.add(batch, hashes: hashes)
         }
-        guard !known.isEmpty else { throw Failure(.usage, "\(path) contains no address") }
-        return (known, rejectedCount)
+        guard printer.hasAddresses else { throw Failure(.usage, "\(path) contains no address") }
+        return rejectedCount
     }
 }
