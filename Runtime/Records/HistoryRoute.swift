@@ -106,9 +106,13 @@ package struct HistoryRoute {
         }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
         if missing.isTruncated { fromMillis = nil }
-        let tags: Set<TagHash> = Set(all.compactMap { $0.suppression?.label.tag })
-        let names: [TagHash: [String]] = try worker.names(of: tags, tenant.id)
-        for at in all.indices { all[at].tags = all[at].suppression.flatMap { names[$0.label.tag] } }
+        if all.contains(where: { $0.suppression?.label.tag ?? .untagged != .untagged }) {
+            let tags: Set<TagHash> = Set(all.compactMap { $0.suppression?.label.tag })
+            let names: [TagHash: [String]] = try worker.names(of: tags, tenant.id)
+            for at in all.indices {
+                all[at].tags = all[at].suppression.flatMap { names[$0.label.tag] }
+            }
+        }
         var expiredMillis: UInt64 = 0
         for record in stored {
             let rule: Retention? = tenant.settings.retention[record.key.reason.answered]
@@ -151,20 +155,20 @@ package struct HistoryRoute {
     ) throws -> ([Happening], fromMillis: UInt64?) {
         let seconds = worker.now().wallMillis / 1_000
         var (past, fromMillis) = try worker.view.past(of: person)
-        var marks: [MarkKey: Mark] = [:]
+        var marks: [(key: MarkKey, mark: Mark)] = []
         for record in known.records {
             // A damaged one has lost what it knew.
-            if record.mark == nil { fromMillis = nil }
-            marks[record.key] = record.mark
+            if let mark = record.mark { marks.append((record.key, mark)) } else { fromMillis = nil }
         }
+        func mark(_ key: MarkKey) -> Mark? { marks.first { $0.key == key }?.mark }
         var proofs = try worker.view.proofs(of: person)
-        if marks[person.erasure]?.suppressions.isEmpty ?? true {
+        if mark(person.erasure)?.suppressions.isEmpty ?? true {
             let coming = try worker.view.coming(of: person)
             past += coming.past
             proofs += coming.proofs.filter { one in !proofs.contains { $0.dot == one.dot } }
             missing.add(marks, past, proofs, isCut: coming.isCut)
         }
-        if let erasure = marks[person.erasure], let from = fromMillis {
+        if let erasure = mark(person.erasure), let from = fromMillis {
             // Nothing is kept from before an erasure, nor while it stands.
             let end: UInt64 =
                 past.filter { $0.key == person.erasure }.map(\.liftedMillis).max() ?? 0
@@ -188,7 +192,7 @@ package struct HistoryRoute {
             line.suppression = suppression
             line.liftedMillis = past.lifted(one)
             line.stands =
-                !(marks[one.key]?.covers(dot) ?? false) && suppression.isLive(atSeconds: seconds)
+                !(mark(one.key)?.covers(dot) ?? false) && suppression.isLive(atSeconds: seconds)
             all.append(line)
         }
         for proof in proofs {
@@ -209,10 +213,12 @@ package struct HistoryRoute {
             }
         }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
-        let hardBounces: [MarkKey] = marks.keys.filter { $0.reason == .softBounce }.map {
-            MarkKey(person: person, scope: $0.scope, reason: .hardBounce)
+        var keys: [MarkKey] = marks.map(\.key)
+        for (key, _) in marks where key.reason == .softBounce {
+            let hard: MarkKey = MarkKey(person: person, scope: key.scope, reason: .hardBounce)
+            if mark(hard) == nil { keys.append(hard) }
         }
-        for key in Set(marks.keys).union(hardBounces) {
+        for key in keys {
             guard let feedback = try worker.view.feedback(of: key) else { continue }
             if key.reason.isBounce {
                 // The status was written one tick before its bounce, which probation may have

@@ -14,14 +14,14 @@ struct MissingHistory {
     /// Whether a limit may have kept out any event, be it only a repeat.
     private(set) var isTruncated: Bool = false
 
-    /// Adds the records under one hash; `isCut` if their newest changes could not all be read.
+    /// Adds the sorted records of one hash; `isCut` if their newest changes could not all be read.
     mutating func add(
-        _ marks: [MarkKey: Mark],
+        _ marks: [(key: MarkKey, mark: Mark)],
         _ past: [PastSuppression],
         _ proofs: [Proof],
         isCut: Bool
     ) {
-        for (key, mark) in marks.sorted(by: { $0.key < $1.key }) {
+        for (key, mark) in marks {
             if isCut { isTruncated = true }
             guard !key.reason.holdsOnlyConsents else { continue }
             let rows: [PastSuppression] = past.filter { $0.key == key }
