@@ -30,7 +30,7 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x
 BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
            "tenants", "years", "seal", "etcd", "busy-wait", "uncached", "beyond-memory", "platform",
            "rotations", "idle", "idle-fleet", "thin-line", "catch-up", "join-clicks",
-           "slow-lines", "compare", "runtimes", "t", "z")
+           "slow-lines", "compare", "runtimes", "exports", "t", "z")
 """Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y", "js", "scan",
@@ -134,6 +134,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from deployed import deployed_rows, version_rows
     from edge_fleet import idle_fleet_rows, thin_line_rows
     from etcd_writes import etcd_rows
+    from exporting import export_rows
     from fairness import fairness_rows
     from growing import join_rows, tenant_rows
     from handovers import handover_rows
@@ -174,7 +175,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "catch-up": catch_up_rows, "join-clicks": clicked_join_rows,
             "etcd": etcd_rows, "busy-wait": busy_wait_rows, "idle": idle_rows,
             "idle-fleet": idle_fleet_rows, "thin-line": thin_line_rows,
-            "slow-lines": slow_line_rows, "runtimes": runtime_rows,
+            "slow-lines": slow_line_rows, "runtimes": runtime_rows, "exports": export_rows,
             "uncached": uncached_rows, "beyond-memory": beyond_memory_rows,
             "js": script_rows, "tls": tls_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
@@ -205,7 +206,7 @@ def measure_all(called, ports_offset=0, begin=lambda position: None):
     try:
         counts = {"z": called.many, "join": called.join_records, "tenants": called.tenants}
         counts |= {"years": (called.people, called.nights, called.runs),
-                   "seal": called.seal_records}
+                   "seal": called.seal_records, "exports": called.join_records}
         counts |= dict.fromkeys(("uncached", "beyond-memory"), called.uncached_records)
         counts |= dict.fromkeys(("catch-up", "join-clicks"), called.clicks)
         return measure(session, called.rows, counts, begin)
