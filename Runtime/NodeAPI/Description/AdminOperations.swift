@@ -14,12 +14,16 @@ extension AdminRoute: DescribedRoutes {
         case .openAPI: .openAPI
         case .metrics:
             Operation(
-                "Get metrics in the Prometheus format; needs an admin key, except from loopback.",
+                "Get metrics in the Prometheus format.",
                 as: "text/plain",
                 .unauthorized,
                 .forbidden,
                 .unavailable
-            )
+            ).with {
+                $0.credential =
+                    "an admin key, unless the request comes directly from loopback and "
+                    + "`admin_metrics_auth` is `false`"
+            }
         case .page: Operation("Get the console's page.", as: "text/html")
         case .style: Operation("Get the console's style sheet.", as: "text/css")
         case .script: Operation("Get the console's script.", as: "text/javascript")

@@ -83,9 +83,10 @@ package enum OpenAPI {
     private static func places(in path: String) -> [JSONMember] {
         let names = path.split(separator: "/").filter { $0.first == "{" }
         guard !names.isEmpty else { return [] }
-        let places = names.map { name in
+        let places = names.map { String($0.dropFirst().dropLast()) }.map { (name: String) in
             JSONValue.object([
-                "name": .string(String(name.dropFirst().dropLast())), "in": .string("path"),
+                "name": .string(name), "in": .string("path"),
+                "description": .string(Meanings.of(name, in: "Path") ?? ""),
                 "required": .bool(true), "schema": Shape.text.json,
             ])
         }
@@ -115,7 +116,7 @@ package enum OpenAPI {
             JSONMember(name: "tags", value: .array([.string(OperationTag(of: row.path).name)])),
             JSONMember(name: "summary", value: .string(operation.summary)),
             JSONMember(name: "security", value: row.access.security),
-            JSONMember(name: "x-access", value: .string(row.access.words)),
+            JSONMember(name: "x-access", value: .string(operation.credential ?? row.access.words)),
         ]
         if let notes: String = Meanings.notes(on: "\(route)-\(word)") {
             members.append(JSONMember(name: "description", value: .string(notes)))

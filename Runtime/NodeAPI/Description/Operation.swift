@@ -7,6 +7,8 @@ package import Wire
 package struct Operation: Sendable {
     /// One line for people.
     let summary: String
+    /// Who may call it, in words, if the route checks more than its row says.
+    var credential: String?
     /// Fields of the query string.
     var query: [Parameter] = []
     /// The header `Idempotency-Key` is heeded.

@@ -74,7 +74,7 @@ extension PublicRoute: DescribedRoutes {
             ).with { $0.isRepeatable = true }
         case .consent:
             Operation(
-                "Remove the suppressions in `observed`. If it is missing, a 409 lists the IDs.",
+                "Record a consent, which removes the suppressions that `observed` lists.",
                 json: .aboutAddressOrDomain(
                     [
                         "stream": .nameOrAll, "reason": .reason,

@@ -331,8 +331,6 @@ extension Meanings {
           last: When the last row was stored.
 
         Operations
-          metrics-get: A request from loopback needs a key too if `admin_metrics_auth` is `true`, or
-            if it came through a proxy.
           leaveMember-post: Call this on any member. It returns 503 if the named node does not
             respond.
           evict-post, changeVoters-post: A 409 means that the change is not possible, such as

@@ -23,6 +23,11 @@ extension Meanings {
             opt-outs may be missing.
           rtt_ms: The round-trip time to the node in milliseconds, or null if it is unknown.
 
+        Path
+          token: The token of the link.
+          name: The name of the function.
+          path: The rest of the path, which the function sees.
+
         Problem
           type: This is always `about:blank`.
           title: The standard phrase of the HTTP status.

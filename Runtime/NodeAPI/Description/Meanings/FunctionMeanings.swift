@@ -89,8 +89,9 @@ extension Meanings {
           reports: What each node reports about the active version and the canary or shadow.
 
         *ActivationResults
-          verdict: Quell's judgment of the counts, as one word.
-          summary: The same judgment, for people.
+          verdict: How the 5xx responses compare with the active version's: `not_worse`, `worse`,
+            `much_worse`, or `failing` if most calls got one.
+          summary: The same comparison, for people.
           missing: For a watched canary, the nodes of its region that have no recent report.
           oldest_report_ms: For a watched canary, the age of the oldest report in milliseconds.
 

@@ -9,7 +9,8 @@
 //
 // `*Fault` stands for every name that ends in `Fault`, and `*` for all. The longest match wins, and
 // the later one of two equal matches. A shape's own description (`Shape.described`) comes before
-// all of them. The section `Operations` has notes on whole operations, by operation ID.
+// all of them. The section `Operations` has notes on whole operations, by operation ID, and
+// `Path` has the parameters that are part of a path.
 
 /// The descriptions of fields and operations.
 enum Meanings {

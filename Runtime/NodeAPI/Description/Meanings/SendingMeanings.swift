@@ -94,6 +94,9 @@ extension Meanings {
             opt-out.
 
         Operations
+          optOut-post: A page's own form gets 409 if the function has no `forms` or the recipient
+            has no active opt-out, 413 if it is malformed or too large, and 503 if the function
+            failed or the node could not store the answer.
           check-get: On the admin listener, a check takes one address, and returns `unknown` if a
             frequency cap would count it.
           prepare-post: Each call counts as a check does: against frequency caps unless it repeats a

@@ -172,9 +172,10 @@ extension Meanings {
           suppressions-get: If a large import may contain the address, the node first waits until it
             has added that import to its database. A record's `ref` and `consents` can appear a few
             seconds after the write that sets them.
-          consent-post: The scope `resubscribe` cannot remove a legal block, an erasure or a domain
-            rule. A 409 without `ids` means that the node has not received one of the listed writes,
-            so read the IDs from this node again.
+          consent-post: If `observed` is missing, the node returns 409 with the record's `ids`. The
+            scope `resubscribe` cannot remove a legal block, an erasure or a domain rule. A 409
+            without `ids` means that the node has not received one of the listed writes, so read the
+            IDs from this node again.
           history-get: An event appears when the node acknowledges the write, or a few seconds later
             for a large import. A node that was offline lacks some events until the next repair.
           undo-post: An invalid domain or time window returns 422. After a 503, some suppressions

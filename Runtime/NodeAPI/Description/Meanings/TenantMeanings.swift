@@ -101,8 +101,8 @@ extension Meanings {
           hidden: Whether to hide it from the preference center.
 
         LookResponse SetLookRequest SetLookResponse
-          pages: All branding of the recipient pages, as `quell settings` writes it. The logo is a
-            `data:` URL.
+          pages: All branding of the recipient pages, with the names that a settings file has under
+            `pages`. The logo is a `data:` URL.
 
         RetentionResponse SetRetentionRequest SetRetentionResponse
           days: The retention period for each reason, from 30 to 36,500 days, such as
@@ -115,6 +115,7 @@ extension Meanings {
           window_days: The period in which those days are counted.
 
         Operations
+          look-get, setLook-post: A sign-up key gets 404 for a tenant that it did not create.
           addTenant-post: A sign-up key must send `"starter":true`. It gets 409 for every name that
             was ever used, and so does an admin key with the role `platform`.
           addStream-post: The node returns 422 for a new transactional stream without `essential`.
