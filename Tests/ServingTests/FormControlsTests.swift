@@ -79,6 +79,8 @@ struct FormControlsTests {
         for word in ["had", "send", "checked"] {
             #expect(controls(form.replacing(word, with: "x")).isEmpty)
         }
+        #expect(controls(form + "<input name=send value=6f666665 checked>").isEmpty)
+        #expect(controls(form + "<input name=send value=6f666665>") == ["choice=topics"])
         #expect(controls(form.replacing("post", with: "post action=?de")) == [FormControls.optOut])
     }
 

@@ -16,6 +16,7 @@ struct FixtureResult {
     /// For a rule: each message's outcome, or nil after a crash.
     private var decisions: [RuleOutcome?] = []
     private(set) var controls: Set<String> = []
+    private(set) var hasUnlistedBox: Bool = false
     /// A clause to append to a finding about forms; usually empty.
     private(set) var formAdvice: String = ""
     /// A predicate, such as "returns 200 and suppresses nothing".
@@ -84,6 +85,8 @@ struct FixtureResult {
         if forms.hasStrayButton {
             formAdvice = "; a form must post its fields to the page's own URL"
         }
+        hasUnlistedBox = forms.hasUnlistedBox
+        if hasUnlistedBox { formAdvice += "; `had` must list the topic of every ticked `send` box" }
         var list: [String] = lines.prefix(Limits.shownSuppressionsCount).map { "`\($0)`" }
         if lines.count > list.count { list.append("\(lines.count - list.count) more") }
         words =

@@ -29,6 +29,8 @@ struct FormControls {
     private(set) var all: Set<String> = []
     /// Some button does not post to the page's own URL.
     private(set) var hasStrayButton: Bool = false
+    /// Unticking some topic's box stops nothing, because `had` does not list it.
+    private(set) var hasUnlistedBox: Bool = false
 
     /// Whether one of these controls stops mail for good.
     static func hasOptOut(_ controls: Set<String>) -> Bool {
@@ -47,8 +49,9 @@ struct FormControls {
     ) -> String? {
         guard active != new else { return nil }
         let old: Set<String> = FormControls(active, to: request).all
-        let own: Set<String> = FormControls(new, to: request).all
-        if isFirst, hasOptOut(own) { return nil }
+        let page: FormControls = FormControls(new, to: request)
+        let own: Set<String> = page.all
+        if isFirst, hasOptOut(own) { return page.hasUnlistedBox ? "choice=topics" : nil }
         // The buttons of one group have the same effect.
         let groups: [[String]] = [
             [optOut], ["scope=all", "choice=all"], ["choice=topics"], ["choice=pause"],
@@ -98,13 +101,17 @@ struct FormControls {
             if wide.allSatisfy(\.isOptional) { all.insert(FormControls.optOut) }
         } else if !named("choice").isEmpty, hasChoices {
             let had: String = named("had").compactMap { $0["value"] }.joined()
-            let keepsTopics: Bool = named("send").contains {
-                $0["checked"] != nil && $0["value"]?.count == 8 && had.contains($0["value"] ?? "")
+            let ticked: [Tag] = named("send").filter { $0["checked"] != nil }
+            let listsAll: Bool = ticked.allSatisfy {
+                had.count % 8 == 0 && $0["value"]?.count == 8 && had.contains($0["value"] ?? "")
             }
-            let hasTopics: Bool = had.isEmpty ? !named("topic").isEmpty : keepsTopics
-            for value in named("choice").map({ $0["value"] ?? "" })
-            where !toLink || value != "topics" || hasTopics {
-                all.insert("choice=" + value)
+            let hasTopics: Bool = listsAll && !(had.isEmpty ? named("topic") : ticked).isEmpty
+            for value in named("choice").map({ $0["value"] ?? "" }) {
+                if !toLink || value != "topics" || hasTopics {
+                    all.insert("choice=" + value)
+                } else if !listsAll {
+                    hasUnlistedBox = true
+                }
             }
         } else if !named("choice").isEmpty || named("quell-form").isEmpty {
             all.insert(FormControls.optOut)

@@ -78,11 +78,12 @@ package struct Inspector {
         return true
     }
 
-    /// Records a first page without an opt-out button; false if the node could not call it.
+    /// Records a first page that would lose opt-outs; false if the node could not call it.
     private mutating func requireOptOut(on request: Request, _ name: String) -> Bool {
         guard let page = FixtureResult(Rehearsal(request), on: new, of: kind) else { return false }
-        if !FormControls.hasOptOut(page.controls) {
-            let detail: String = "on `\(name)`, the page has no working opt-out button"
+        if page.hasUnlistedBox || !FormControls.hasOptOut(page.controls) {
+            let button: String = page.hasUnlistedBox ? "button for its topics" : "opt-out button"
+            let detail: String = "on `\(name)`, the page has no working \(button)"
             result.findings.append(.init(.form, fixture: name, detail + page.formAdvice))
         }
         return true
