@@ -207,7 +207,7 @@ struct Comparisons {
                 )
             else { return }
             counts.changed = max(counts.changed, changed + 1)
-            counts.lose(button, from: response, to: page, atMillis: request.nowMillis)
+            counts.lose(button, statuses: (response.status, page.status), at: request.nowMillis)
         case .direct(let request, let reply, let caller, let outcome):
             var other: DirectReply? = shadow.answerAsShadow(entry.sender) {
                 guest throws(CallFailure) in
@@ -257,29 +257,6 @@ struct Comparisons {
             }
             guard isAnswered else { return }
             version.tally.compared(outcomes.count, differing: differing, loosened: loosened)
-        }
-    }
-}
-
-extension ShadowTally {
-    /// Adds a difference of the kind `form` to a page view that is already counted.
-    fileprivate mutating func lose(
-        _ button: String,
-        from active: Response,
-        to new: Response,
-        atMillis: UInt64
-    ) {
-        // Only a tally can create a `Difference`.
-        var one: ShadowTally = ShadowTally()
-        one.timedOut(1, atMillis: atMillis)
-        guard var difference = one.differences.values.first else { return }
-        difference.example.activeStatus = active.status
-        difference.example.newStatus = new.status
-        difference.example.field = button
-        if differences[.form] == nil {
-            differences[.form] = difference
-        } else {
-            differences[.form]?.count += 1
         }
     }
 }

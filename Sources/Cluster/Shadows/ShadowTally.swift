@@ -128,6 +128,13 @@ public struct ShadowTally: Equatable, Sendable {
         }
     }
 
+    /// Adds a difference of the kind `form` to a page view that is already counted.
+    public mutating func lose(_ button: String, statuses: (UInt16, UInt16), at millis: UInt64) {
+        var example: Example = Example(atMillis: millis, field: button)
+        (example.activeStatus, example.newStatus) = statuses
+        count(.form, example)
+    }
+
     private mutating func count(_ change: OutcomeChange, _ example: @autoclosure () -> Example) {
         differences[change, default: Difference(count: 0, example: example())].count += 1
     }
