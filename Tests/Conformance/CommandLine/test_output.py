@@ -291,7 +291,7 @@ def test_fn_status_explains_a_superseded_version(fresh):
     assert "UTC, signed with the deployer key `first`" in shown
     assert re.search(r"n1 +not in use", shown)
     piped = quell("fn", "status", "cap", *cluster).stdout
-    assert " by first" in piped and "  n1\tready\n" in piped
+    assert " by first" in piped and "  n1\tready\tnot in use\n" in piped
 
 
 def test_stats_explains_its_period_and_columns(fresh):

@@ -121,13 +121,14 @@ def test_an_endless_loop(site, tmp_path):
     assert re.search(r"long\.http.*deadline_ms", done.stdout + done.stderr), done
 
 
-def test_a_refusal_at_a_terminal_lists_no_active_nodes(site, tmp_path):
+def test_a_refusal_lists_no_active_nodes(site, tmp_path):
     deploy(site, script(tmp_path, "quiet", TALKER % "hello"))
     words = ("fn", "deploy", script(tmp_path, "quiet", TALKER % "hi"), "--compare", "1s",
              "--cluster", site.file)
     code, shown = at_terminal(*words, env=CACHE)
     assert code == 75 and "did not promote" in shown and "n1" not in shown, shown
-    assert "n1\tactive" in quell(*words, env=CACHE).stdout
+    piped = quell(*words, env=CACHE)
+    assert (piped.returncode, piped.stdout) == (75, ""), piped
 
 
 def test_other_nodes_keep_no_message(fresh, tmp_path):

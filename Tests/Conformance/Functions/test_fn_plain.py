@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -11,7 +12,7 @@ import pytest
 from api import Api
 from cluster import BINARY, CACHE, DEADLINE, address, background, call, eventually, quell
 from fn import activation, admin, edit
-from scripts import deploy, needs_engine, project, run
+from scripts import deploy, example, needs_engine, project, run
 
 pytestmark = needs_engine
 HOOK = """export default { async fetch(request, env, ctx) {
@@ -43,6 +44,13 @@ def report(cluster, name):
     assert Api(cluster.node).send("POST", f"/f/{name}/", {"email": address()}).status == 200
 
 
+def serve_100_calls(cluster, digest, request):
+    for _ in range(100):
+        request()
+    eventually(lambda: any(row["digest"] == digest and row["calls"] >= 100 for row in admin(
+        cluster, cluster.node).json()["figures"]), "the figures")
+
+
 @contextlib.contextmanager
 def deploying(cluster, folder, *flags):
     with background([BINARY, "fn", "deploy", folder, *flags, "--cluster", cluster.file], text=True,
@@ -70,15 +78,50 @@ def test_a_version_that_can_no_longer_suppress_needs_accept(cluster, tmp_path):
 def test_a_version_with_traffic_is_compared_in_a_shadow(cluster, tmp_path):
     """Missing traffic then fails no deploy, unless the command asks for calls."""
     good = deploy(cluster, hook(tmp_path, "busy", "true"))["digest"]
-    for _ in range(100):
-        report(cluster, "busy")
-    eventually(lambda: any(row["digest"] == good and row["calls"] >= 100 for row in admin(
-        cluster, cluster.node).json()["figures"]), "the figures")
+    serve_100_calls(cluster, good, lambda: report(cluster, "busy"))
     with deploying(cluster, hook(tmp_path, "busy", "e.list")) as job:
         eventually(lambda: report(cluster, "busy") or job.poll() is not None, "the refusal")
         assert job.returncode == 1 and "loses_unsubscribe: in traffic" in job.stderr.read()
     assert activation(cluster, "busy")["digest"] == good
     assert "compared 0 calls" in deploy(cluster, hook(tmp_path, "busy", "e.email"))["reason"]
+
+
+def test_a_canary_continues_after_a_refused_deploy(cluster, tmp_path):
+    good = deploy(cluster, hook(tmp_path, "tried", "true"))["digest"]
+    serve_100_calls(cluster, good, lambda: report(cluster, "tried"))
+    deploy(cluster, hook(tmp_path, "tried", "e.email"), "--canary", "30", "--no-compare")
+    canary = activation(cluster, "tried")["trial"]
+    with deploying(cluster, hook(tmp_path, "tried", "e.list")) as job:
+        eventually(lambda: report(cluster, "tried") or job.poll() is not None, "the refusal")
+        assert job.returncode == 1 and "loses_unsubscribe: in traffic" in job.stderr.read()
+    row = activation(cluster, "tried")
+    assert (row["digest"], row.get("trial")) == (good, canary)
+
+
+def test_piped_output_calls_no_refused_or_removed_version_active(cluster, tmp_path):
+    deploy(cluster, hook(tmp_path, "piped", "true"))
+    done = attempt(cluster, "deploy", hook(tmp_path, "piped", "false"))
+    assert (done.returncode, done.stdout) == (1, ""), done
+    assert "  n1\tready\tnot in use\n" in attempt(cluster, "status", "piped").stdout
+    assert "n1\tdeactivated\n" in attempt(cluster, "rm", "piped").stdout
+
+
+@pytest.mark.parametrize("had", ['.slice(1).join("")', '.join(",")'])
+def test_a_page_lists_every_ticked_topic_in_had(cluster, tmp_path, had):
+    """As a first version, and beside a correct one."""
+    good, bad = example(tmp_path, "branded-preferences"), tmp_path / "bad"
+    shutil.copytree(good, bad)
+    edit(bad, "src/index.ts", '=> id).join("")', f"=> id){had}")
+    manifest = bad / "function.yaml"
+    manifest.write_text(re.sub(r"^ +expect: .*\n", "", manifest.read_text(), flags=re.M))
+    for expected in bad.glob("fixtures/*.txt"):
+        expected.unlink()
+    for _ in range(2):
+        done = attempt(cluster, "deploy", bad)
+        assert done.returncode == 1, done
+        assert re.search("difference: form: .*`had` must list", done.stderr), done
+        deploy(cluster, good)
+    run("rm", "preferences", "--cluster", cluster.file)
 
 
 def test_a_cancelled_watch_ends_its_canary(cluster, tmp_path):
@@ -117,10 +160,7 @@ def test_a_page_view_in_traffic_keeps_its_opt_out_buttons(cluster, tmp_path):
             eventually(lambda: view() or job.poll() is not None, "the result")
             return job.returncode, job.stderr.read()
     good = deploy(cluster, page(stop + pause), "--no-compare")["digest"]
-    for _ in range(100):
-        view()
-    eventually(lambda: any(row["digest"] == good and row["calls"] >= 100 for row in admin(
-        cluster, cluster.node).json()["figures"]), "the figures")
+    serve_100_calls(cluster, good, view)
     code, text = deployed(stop.replace('"all"', '"alle"') + pause)
     assert code == 1 and "--accept form@" in text, text
     assert re.search("form: in traffic .* no working button for `choice=all`", text), text

@@ -35,6 +35,16 @@ struct ShadowComparison {
     private var requiresEvidence: Bool { watch.options.comparedCallsCount != nil }
     var activation: ActivationRow? { listing.activations.first { $0.name == packed.name } }
 
+    /// The canary that gave way to the shadow of this generation, and the version beside it.
+    ///
+    /// Nil for a watched one, because its command gives up when the shadow starts.
+    func canary(before generation: Int64) -> (canary: TrialRow, active: String?)? {
+        guard let activation, activation.generation + 1 == generation, let trial = activation.trial
+        else { return nil }
+        let isWatched: Bool = activation.results?["missing"] != nil  // only those list the nodes
+        return trial.kind == "canary" && !isWatched ? (trial, activation.digest) : nil
+    }
+
     /// Throws if the function has a grant that the key could not move.
     func requireAdminForGrant() throws(Failure) {
         guard let granted = activation?.granted, granted != packed.digest else { return }

@@ -117,8 +117,8 @@ struct Deployment {
 
     /// Prints it, and ends with 2 when some live node does not run it.
     func report(isJSON: Bool, failure: (code: FailureCode, text: String)? = nil) {
-        // At a terminal, a table of active nodes would make a refusal look like a success.
-        let showsNodes: Bool = failure == nil || !Terminal.isInteractive || !isEverywhere
+        // A table of active nodes would make a refusal look like a success.
+        let showsNodes: Bool = failure == nil || !isEverywhere
         if isJSON {
             print(json)
         } else if showsNodes {
@@ -126,10 +126,7 @@ struct Deployment {
             let usual: String = activated.trial?.kind ?? "active"
             for place in places.summarized(state: usual) {
                 let isRemoved: Bool = activated.digest == nil && place.state == "active"
-                table.add([
-                    place.node,
-                    isRemoved ? Terminal.words("deactivated", piped: "active") : place.state,
-                ])
+                table.add([place.node, isRemoved ? "deactivated" : place.state])
                 if place.state == "unreachable" {
                     table.add(remark: "This node gets the change when it returns.", piped: nil)
                 }
@@ -535,7 +532,11 @@ struct FnDeploy: ParsableCommand {
         if let ending {
             let hasPassed: Bool = ending.result.outcome == .promoted
             if ending.hasShadow, !hasPassed || !isCanary {
-                return try watch.conclude(ending.generation, ending.result)
+                return try watch.conclude(
+                    ending.generation,
+                    ending.result,
+                    resuming: comparison.canary(before: ending.generation)
+                )
             }
             guard hasPassed else { return try watch.refuse(ending.result) }
             if ending.hasShadow {

@@ -197,7 +197,13 @@ struct RolloutWatch {
     }
 
     /// Promotes or ends the canary or shadow, and reports that.
-    func conclude(_ generation: Int64, _ judged: RolloutResult) throws(Failure) {
+    ///
+    /// Without a promotion, an earlier canary resumes, unless another command has intervened.
+    func conclude(
+        _ generation: Int64,
+        _ judged: RolloutResult,
+        resuming earlier: (canary: TrialRow, active: String?)? = nil
+    ) throws(Failure) {
         var result: RolloutResult = judged
         if judged.outcome == .promoted {
             do {
@@ -226,7 +232,22 @@ struct RolloutWatch {
         } else if [row.digest, row.trial?.digest].contains(packed.digest) {
             result.reason += "; the version still runs, as another command has requested"
         }
-        report(try deployer.proved(row.activated), result)
+        var running: ActivatedFunction = row.activated
+        if let (canary, active) = earlier, row.generation == generation + 1, row.trial == nil,
+            row.digest == active, row.reverted != canary.digest
+        {
+            do {
+                running = try deployer.doors.call { client throws(ClientError) in
+                    try client.startCanary(
+                        packed.name,
+                        percent: Int(canary.percent),
+                        digest: canary.digest,
+                        region: canary.region
+                    )
+                }
+            } catch { note("warning: the earlier canary has not resumed: \(error.description)") }
+        }
+        report(try deployer.proved(running), result)
     }
 
     /// Reports a version that was refused before it ran.
