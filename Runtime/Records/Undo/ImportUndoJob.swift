@@ -175,7 +175,12 @@ package final class ImportUndoJob: FencedUndoJob {
             guard removal.isListed || !rows.isEmpty else { continue }
             if removal.isListed {
                 let isKept: Bool = removal.remains || !rows.isEmpty
-                count(key.person, remains: isKept || isStopped(beside: key, in: known, undone))
+                let stream: KnownStream? = worker.catalog.tenant(tenant)?.streams.first {
+                    $0.id == key.scope.stream
+                }
+                let mail: StreamClass = stream?.streamClass ?? .marketing
+                let remains: Bool = isKept || isStopped(mail, beside: key, in: known, undone)
+                count(key.person, remains: remains)
             }
             let exceptions: [(key: MarkKey, mark: Mark)] = known.exceptions(to: key)
             if exceptions.isEmpty, rows.isEmpty {
@@ -206,16 +211,19 @@ package final class ImportUndoJob: FencedUndoJob {
     }
 
     /// Whether another record, such as a click, still stops some of the mail that this one stops.
-    private func isStopped(beside key: MarkKey, in known: RecipientRecords, _ undone: UndoneImports)
-        -> Bool
-    {
+    private func isStopped(
+        _ streamClass: StreamClass,
+        beside key: MarkKey,
+        in known: RecipientRecords,
+        _ undone: UndoneImports
+    ) -> Bool {
         var after: RecipientRecords = known
         for record in known.records {
             guard let mark = record.mark else { continue }
             let removal: ImportRemoval = removal(in: mark, undone, atSeconds: known.nowSeconds)
             if !removal.remains { after = after.removing(removal.covers, from: record.key) }
         }
-        return after.ruling(on: key.scope, .marketing).isStopped
+        return after.ruling(on: key.scope, streamClass).isStopped
     }
 
     /// Extends the exceptions to the writes that replaced those which they covered.

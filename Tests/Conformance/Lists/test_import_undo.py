@@ -121,6 +121,19 @@ def test_a_transactional_stream_and_a_key_that_may_not(cluster, lists):
     assert done.returncode == 77 and "scope consent" in done.stderr, done
 
 
+def test_an_unsubscribe_from_marketing_keeps_no_one_out_of_an_essential_stream(cluster, lists, api):
+    assert quell("stream", "add", "login", "--class", "transactional", "--essential",
+                 "--cluster", cluster.file).returncode == 0
+    left, bounced = address(), address()
+    api.suppress(left, stream="*", topic="*", reason="unsubscribe")
+    api.suppress(bounced, stream="*", topic="*", reason="hard_bounce")
+    stored = lists([left, bounced], "--reason", "manual", place=("--stream", "login"))
+    id = re.search(r"import ID ([0-9a-f]{16})", stored.stdout)[1]
+    done = quell("import", "--undo", id, "--cluster", cluster.file)
+    assert [api.decision(who, "login", "*") for who in (left, bounced)] == ["allow", "deny"]
+    assert done.stdout.startswith("1 suppression removed, 1 stays"), done
+
+
 def test_an_id_undoes_every_date_and_reason(cluster, lists, api):
     """Also in a transactional stream, where a complaint writes two records."""
     reasons = ["unsubscribe", "complaint", "hard_bounce", "soft_bounce", "pause", "manual", ""]
