@@ -97,7 +97,7 @@ struct RestoreSources {
         self.directories = directories
         history = chosen?.history ?? named
         var choice: [String] = []
-        if let chosen, histories.groups.count > 1 {
+        if named == nil, let chosen, histories.groups.count > 1 {
             choice = [
                 "restoring only the history \(chosen.history.name). If that was a drill, restore "
                     + "again with another:" + histories.listing

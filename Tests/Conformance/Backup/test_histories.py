@@ -108,6 +108,7 @@ def test_a_drill_is_refused_until_a_history_is_chosen(drill):
                         drill.restore(drill.bucket).stderr)
     (original, _), (copy, last) = listed
     assert drill.records(drill.bucket, "--history", original) == 2
+    assert "restore again" not in drill.restore(drill.bucket, "--history", original).stderr
     assert drill.records(drill.signed_up, drill.second, "--history", copy) == 1
     assert drill.restore(drill.bucket, "--history", last).returncode == 78
     assert drill.restore(drill.bucket, "--history", "newest").returncode == 64
