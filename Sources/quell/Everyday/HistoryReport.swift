@@ -40,6 +40,10 @@ struct HistoryReport {
             }
             HistoryReport.write(history)
             HistoryReport.writeExtent(of: history)
+            guard addresses.count == 1, !address.isDomain else { continue }
+            var hash: String?
+            try nodes.each { hash = hash ?? (try? $0.show(address: address.text))?.recipient }
+            Show.noteHash(hash)
         }
         guard nodes.unreached.isEmpty else {
             note("not reached: \(nodes.unreached.joined(separator: ", ")); try again later")

@@ -202,10 +202,12 @@ struct Show: ParsableCommand {
                 print("\(address.name):")
             }
             write(listing.rows)
-            if addresses.count == 1, let hash = listing.recipient {
-                note("recipient hash, for the decision log: \(hash)")
-            }
+            if addresses.count == 1 { Show.noteHash(listing.recipient) }
         }
+    }
+
+    static func noteHash(_ hash: String?) {
+        if let hash { note("recipient hash, for the decision log: \(hash)") }
     }
 
     private func write(_ marks: [ShownMark]) {

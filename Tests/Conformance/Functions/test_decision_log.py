@@ -133,7 +133,8 @@ def test_a_line_has_ids_and_no_personal_value(logged):
     first, again, other = (line["message.hash"] for line in found)
     assert first == again != other
     assert not re.search("@|platinum|invoice", logged.node.decisions.read_text())
-    assert found[0]["recipient"] in quell("show", who, "--cluster", logged.file).stderr
+    for flags in ((), ("--history",)):
+        assert found[0]["recipient"] in quell("show", who, *flags, "--cluster", logged.file).stderr
 
 
 def test_a_reload_reopens_the_file(logged):
