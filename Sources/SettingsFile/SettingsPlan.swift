@@ -151,7 +151,8 @@ package struct SettingsPlan {
             guard let below = level.below else { continue }
             try compare(old?.children ?? [], item.children, below, below: names)
             for group in level.groups where group.isEssential && hasTopicsFirst {
-                try compare(old, item, group, names)
+                let override: JSONMember = JSONMember(name: "with_topics", value: .bool(true))
+                try compare(old, item, group, names, alsoSending: [override])
             }
         }
         let named: Set<String> = Set(wanted.map(\.name))
@@ -216,7 +217,8 @@ package struct SettingsPlan {
         _ existing: StoredItem?,
         _ item: WantedItem,
         _ group: SettingGroup,
-        _ names: [String]
+        _ names: [String],
+        alsoSending extra: [JSONMember] = []
     ) throws(Failure) {
         let stored: [JSONMember] = existing?.settings[group.route] ?? []
         // Settings that this release does not know are in neither of the two, and so they stay.
@@ -262,7 +264,7 @@ package struct SettingsPlan {
             )
         } catch { throw item.source.fault(error.detail) }
         changes.append(
-            SettingsStep(names: names, work: .set(group, changed), differences: differences)
+            SettingsStep(names: names, work: .set(group, changed + extra), differences: differences)
         )
     }
 
@@ -299,6 +301,9 @@ extension WantedItem {
         let wasEssential: Bool = old?.settings[SettingGroup.essentialRoute]?.isEmpty == false
         guard isEssential ?? wasEssential else { return false }
         let known: Set<String> = Set((old?.children ?? []).filter { !$0.isDeleted }.map(\.name))
+        guard wasEssential || known.isEmpty else {
+            throw source.fault("stream \(name): \(Refused.streamWithTopics.detail)")
+        }
         guard let topic = children.first(where: { !known.contains($0.name) }) else { return false }
         guard isInEmpty else {
             let detail: String = Refused.topicOfEssentialStream.detail

@@ -95,8 +95,7 @@ extension AdminService {
     }
 
     private func isEssentialWithTopics(_ stream: KnownStream, of tenant: KnownTenant) -> Bool {
-        !stream.isDeleted && tenant.kind(of: stream) == .essential
-            && stream.topics.all.contains { !$0.isDeleted }
+        !stream.isDeleted && tenant.kind(of: stream) == .essential && stream.hasTopics
     }
 
     /// Whether a stream may carry password resets, and an unsubscribe can stop it.

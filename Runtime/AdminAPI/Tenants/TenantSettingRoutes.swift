@@ -37,7 +37,8 @@ extension AdminService {
             let topic: String? = try body.optional("topic")
             let name: String = try body.required("stream")
             request.scope = try scope(stream: name, topic: topic, of: tenant)
-            request.streamClass = try stream(named: name, of: tenant, orDeleted: false).streamClass
+            let known: KnownStream = try stream(named: name, of: tenant, orDeleted: false)
+            (request.streamClass, request.hasTopics) = (known.streamClass, known.hasTopics)
         }
         let (values, response) = try setting.outcome(of: request)
         let writes: [(Setting, final: Bool)] = values.map {
