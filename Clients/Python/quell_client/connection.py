@@ -6,12 +6,10 @@ connection, so an answer can never be taken for that to a later question.
 """
 
 import asyncio
-import http.client
-import io
 import os
 import re
 import time
-from typing import NamedTuple, Optional, cast
+from typing import Dict, List, NamedTuple, Optional, cast
 
 from .dialing import Address
 
@@ -19,6 +17,9 @@ from .dialing import Address
 ANSWER_BYTES = 64 << 20
 HEAD_BYTES = 64 << 10
 STATUS = re.compile(rb"HTTP/1\.([01]) (\d{3})(?: [^\r\n]*)?\r\n")
+# The only headers that the client needs. The standard parser would take a quarter of a check.
+FIELD = re.compile(r"\n(connection|content-length|content-type|transfer-encoding):([^\r\n]*)")
+FOLD = re.compile(r"\r?\n[ \t]+")
 CHUNK = re.compile(rb"([0-9a-fA-F]{1,8})[ \t]*(?:;[^\r\n]*)?\r\n")
 
 
@@ -70,18 +71,17 @@ class ReplyReader:
         line = STATUS.match(self._bytes)
         if not line:
             raise Broken("the answer is no HTTP/1.1")
-        try:
-            headers = http.client.parse_headers(io.BytesIO(self._bytes[line.end():end]))
-        except http.client.HTTPException:
-            raise Broken("the head of the answer is malformed") from None
-        self._status, self._at, self._media_type = int(line[2]), end, headers.get_content_type()
-        options = ",".join(headers.get_all("Connection", [])).lower()
-        self._keeps = line[1] == b"1" and "close" not in options
-        lengths: list[str] = headers.get_all("Content-Length", [])
-        codings: list[str] = headers.get_all("Transfer-Encoding", [])
+        headers: Dict[str, List[str]] = {}
+        head = FOLD.sub(" ", self._bytes[:end].decode("latin-1").lower())
+        for name, value in FIELD.findall(head):
+            headers.setdefault(name, []).append(value.strip(" \t"))
+        self._status, self._at = int(line[2]), end
+        self._media_type = headers.get("content-type", [""])[0].partition(";")[0].strip()
+        self._keeps = line[1] == b"1" and "close" not in ",".join(headers.get("connection", []))
+        lengths, codings = headers.get("content-length", []), headers.get("transfer-encoding", [])
         if len(lengths) == 1 and not codings and re.fullmatch("[0-9]{1,9}", lengths[0]):
             self._end = end + int(lengths[0])
-        elif lengths or [coding.lower() for coding in codings] != ["chunked"]:
+        elif lengths or codings != ["chunked"]:
             raise Broken("nobody can tell where the answer ends")
         return True
 

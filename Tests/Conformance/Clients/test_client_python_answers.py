@@ -13,6 +13,7 @@ import pytest
 from cluster import eventually
 from pretender import SILENCE, Last, Pretender, reply, results
 from quell_client import Answer, AsyncClient, Client, QuellError
+from quell_client.connection import ReplyReader
 
 ADA, BOB = "ada@example.com", "bob@example.com"
 NEWS = {"stream": "marketing", "topic": "news"}
@@ -110,6 +111,14 @@ ODD = {
     "no end": (plain("HTTP/1.1 200 OK"), "where the answer ends"),
     "two ends": (
         plain("HTTP/1.1 200 OK\r\nContent-Length: 9\r\nContent-Length: 9"), "the answer ends"),
+    "a length and chunks": (
+        lambda asked: reply(results(asked), head="transfer-encoding: chunked\r\n"), "answer ends"),
+    "a length in a folded line": (
+        plain("HTTP/1.1 200 OK\r\nX-A: b\r\n Content-Length: 9"), "the answer ends"),
+    "a length in another header": (
+        plain("HTTP/1.1 200 OK\r\nX-Content-Length: 9\r\nX-A: Content-Length: 9"), "answer ends"),
+    "a folded length": (
+        plain("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\t9"), "the answer ends"),
     "an end behind zero": (plain("HTTP/1.1 200 OK\r\nContent-Length: -1"), "the answer ends"),
     "two answers": (lambda asked: yes(asked) * 2, "more than one answer"),
     "half a chunk": (
@@ -149,6 +158,16 @@ def test_a_whole_answer(nodes, client):
         found = client(nodes(answer)).check(ADA, **NEWS)
         assert found.may_send and not found.ask_again and not found.is_unknown, found
         assert found.reason == "" and found.address == ADA
+
+
+@pytest.mark.parametrize("head, keeps_connection, media_type", [
+    ("content-LENGTH:2", True, ""),
+    ("Content-Length: \t2 \r\nContent-Type: Application/JSON ; a=b", True, "application/json"),
+    ("X-A: b\r\n\tConnection: close\r\nContent-Length:\r\n 2", True, ""),
+    ("Connection: a\r\nX-A: \xe9\r\nConnection: b,\r\n Close\r\nContent-Length: 2", False, "")])
+def test_headers_as_a_proxy_may_write_them(head, keeps_connection, media_type):
+    answer = ReplyReader().take(f"HTTP/1.1 200 OK\r\n{head}\r\n\r\n{{}}".encode("latin-1"))
+    assert answer == (200, b"{}", keeps_connection, media_type)
 
 
 @pytest.mark.parametrize("misuse", [

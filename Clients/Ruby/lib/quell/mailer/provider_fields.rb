@@ -33,7 +33,9 @@ module Quell
 
       # The names of the template fields that contain the placeholder.
       def with_placeholder
-        @with_placeholder ||= TEMPLATE_VALUES.select { Placeholder.found_in?(self[_1].inspect) }
+        @with_placeholder ||= TEMPLATE_VALUES.select do |name|
+          (value = self[name]) && Placeholder.found_in?(value.inspect)
+        end
       end
 
       def validate
@@ -76,14 +78,19 @@ module Quell
 
       private
 
-      def field(name) = @mail.header.fields.find { _1.name.tr("-", "_").casecmp?(name) }
+      def field(name) = @mail.header.fields.find { named?(_1, name) }
+
+      # A delivery looks up some 60 fields, and the length rules out most headers without a copy.
+      def named?(field, name)
+        field.name.size == name.size && field.name.tr("-", "_").casecmp?(name)
+      end
 
       # Replaces the value, because all copies share the original's.
       def store(name, value)
         ivar = "@#{name}"
         return @mail.instance_variable_set(ivar, value) if @mail.instance_variable_get(ivar)
 
-        @mail.header.fields.delete_if { _1.name.tr("-", "_").casecmp?(name) }
+        @mail.header.fields.delete_if { named?(_1, name) }
         @mail.header[name] = value unless value.empty?
       end
 
