@@ -30,7 +30,7 @@ ROWS = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "s", "u", "w", "x
 BY_NAME = ("valkey", "sending-day", "prepare", "opt-out", "fairness", "mailers", "spark", "join",
            "tenants", "years", "seal", "etcd", "busy-wait", "uncached", "beyond-memory", "platform",
            "rotations", "idle", "idle-fleet", "thin-line", "catch-up", "join-clicks",
-           "slow-lines", "compare", "runtimes", "exports", "t", "z")
+           "slow-lines", "compare", "runtimes", "clients", "exports", "t", "z")
 """Only when asked for: they take minutes, or need Valkey, mailers, Spark, perf or much disk."""
 
 BESIDE = ("a", "b", "f", "e", "c", "d", "g", "h", "i", "k", "n", "u", "w", "x", "y", "js", "scan",
@@ -128,6 +128,7 @@ def measure(session, keys, counts, begin=lambda position: None):
     from cached import cache_rows
     from calling import call_rows
     from catching_up import catch_up_rows, clicked_join_rows
+    from client_costs import client_rows
     from clustered import majority_rows
     from comparing import compare_rows
     from customers import platform_rows
@@ -176,7 +177,7 @@ def measure(session, keys, counts, begin=lambda position: None):
             "etcd": etcd_rows, "busy-wait": busy_wait_rows, "idle": idle_rows,
             "idle-fleet": idle_fleet_rows, "thin-line": thin_line_rows,
             "slow-lines": slow_line_rows, "runtimes": runtime_rows, "exports": export_rows,
-            "uncached": uncached_rows, "beyond-memory": beyond_memory_rows,
+            "clients": client_rows, "uncached": uncached_rows, "beyond-memory": beyond_memory_rows,
             "js": script_rows, "tls": tls_rows, "t": handover_rows, "z": multitude_rows}
     rows, failures = [], []
     for position, key in enumerate(key for key in ROWS + BY_NAME if key in keys):

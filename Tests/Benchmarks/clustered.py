@@ -1,6 +1,7 @@
 """Rows of several processes: opt-outs that a majority of voters has."""
 
 from drivers import pgbench
+from own_disks import own_disks_row
 from references import Postgres
 from rounds import alternate, warm_up
 from session import paired
@@ -32,4 +33,4 @@ def majority_rows(session):
         rows.append(paired(
             "h", f"one-click POST, 1 connection, mean latency, {beside}", measured, "ms",
             tolerance=DISK_BOUND))
-    return rows
+    return [*rows, own_disks_row(session)]

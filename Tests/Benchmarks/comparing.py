@@ -10,8 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 
 import cluster
+import rounds
 from cluster import Node
-from deployed import deploy, fn
+from deployed import deploy, fn, new_rule
 from fairness import CHECK_CONNECTIONS, check_while
 from fn import activation
 from overheads import sampled
@@ -90,7 +91,7 @@ def p99_beside_webhooks(side: Side, seconds: int) -> float:
 
 def compare_rows(session: Session) -> list[Row]:
     """compare: `prepare` with a TypeScript rule, and checks beside large webhooks, with TLS."""
-    fn(session, "new", "check", "--like", "role-accounts")
+    new_rule(session, "check")
     fn(session, "new", "webhook", "--like", "webhook")
     full: list[float] = []
     quarter: list[float] = []
@@ -109,15 +110,17 @@ def compare_rows(session: Session) -> list[Row]:
                 return p99_beside_webhooks(side, seconds)
         rates = alternate(
             lambda: prepared(side, seconds), lambda: rate(full), session.rounds, session.say)
-        for with_shadow in rates.ours:
+        for with_shadow in [] if rounds.is_beside else rates.ours:
             rate(quarter, with_shadow / rates.ratio / 4)
         waits = alternate(
             lambda: p99_beside_webhooks(side, seconds), latency, session.rounds, session.say)
-    return [
+    rows = [
         paired("compare", "prepare with a TypeScript rule and its shadow, beside no shadow", rates,
                "k/s", f">= {LEAST_RATIO}", lambda ratio: ratio >= LEAST_RATIO, scale=1e-3),
+        paired("compare", "p99 of a check beside 4 MB webhooks and their shadow, beside no shadow",
+               waits, "ms")]
+    # These shares are usually 0, so two builds have no ratio.
+    return rows if rounds.is_beside else rows + [
         sampled("compare", "messages skipped at full load", full, "%"),
         sampled("compare", "messages skipped at a quarter of the load", quarter, "%"),
-        paired("compare", "p99 of a check beside 4 MB webhooks and their shadow, beside no shadow",
-               waits, "ms"),
         sampled("compare", "4 MB webhooks skipped", large, "%")]

@@ -1,8 +1,10 @@
 """Rows of deployed functions: HTTP through the `check` module, memory, cold start, sizes."""
 
 import os
+import re
 import shutil
 import urllib.parse
+from pathlib import Path
 
 import cluster
 import people
@@ -12,7 +14,7 @@ from processes import TREE, Failed, first_seconds, settle
 from reading import decisions, half_hit, sized
 from references import Nginx
 from rounds import alternate, repeated, warm_up
-from session import Row, middle, paired
+from session import Row, Session, middle, paired
 
 KNOWN = 100_000
 """Marks of row x: the function is what is measured, not the filter."""
@@ -35,6 +37,15 @@ def fn(session, *arguments):
     if done.returncode != 0:
         raise Failed(f"fn {arguments[0]} ended {done.returncode}: {done.stdout}{done.stderr}")
     return done.stdout
+
+
+def new_rule(session: Session, name: str) -> Path:
+    """A folder with the example `role-accounts`, as the function `check` in every release."""
+    folder = session.dir / name
+    shutil.copytree(TREE / "Functions" / "examples" / "role-accounts", folder)
+    manifest = folder / "function.yaml"
+    manifest.write_text(re.sub("(?m)^name: .*", "name: check", manifest.read_text()))
+    return folder
 
 
 def deploy(session, node, folder):

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 
 import cluster
+import rounds
 from overheads import sampled
 from preparing import set_mail_domain
 from processes import Failed
@@ -90,4 +91,5 @@ def fairness_rows(session: Session) -> list[Row]:
             load = f"{BATCH_CONNECTIONS} connections with batches of {size:,}"
             rows += [sampled("fairness", f"p99 of a check during {load}", list(p99s), "ms"),
                      sampled("fairness", f"messages prepared by {load}", list(rates), "k/s")]
-    return rows + backlog_rows(session) + webhook_rows(session)
+    # The storms have fixed goals, which a comparison of two builds leaves out.
+    return rows + backlog_rows(session) + ([] if rounds.is_beside else webhook_rows(session))

@@ -6,6 +6,7 @@ prints a line of JSON: its CPU seconds, the number of messages, and the last mes
 """
 
 import binascii
+import contextlib
 import itertools
 import json
 import os
@@ -13,6 +14,7 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import people
@@ -32,13 +34,39 @@ FLAGS = ("--worker-threads", "1", "--public-url", PUBLIC_URL)
 PROGRAMS = Path(__file__).with_name("Mailers")
 MESSAGES_PER_CALL = 8
 
+Call = Callable[..., list]
+"""Writes its arguments to a program as a line of JSON, and returns the line that it prints."""
 
-def has_link(content: bytes) -> bool:
+
+def has_link(content: bytes, original: str = HTML) -> bool:
     """Whether the HTML of a message is whole, and has the link of its List-Unsubscribe header."""
     mail = parsed(content)
     url = str(mail["List-Unsubscribe"]).strip().partition(">")[0].removeprefix("<")
     html = mail.get_body(("html",)).get_content()
-    return url.startswith(PUBLIC_URL) and html.split() == HTML.replace(PLACEHOLDER, url).split()
+    return url.startswith(PUBLIC_URL) and html.split() == original.replace(PLACEHOLDER, url).split()
+
+
+@contextlib.contextmanager
+def sender(session: Session, node: Node, command: list, **variables: str) -> Iterator[Call]:
+    """Runs a program that can load this tree's clients, and has the node's address and key."""
+    environment = os.environ | {
+        "QUELL_NODES": f"http://{node.http}", "QUELL_KEY": node.cluster.api_key,
+        "NODE_PATH": f"{session.dir}:/usr/share/nodejs", "RUBYLIB": str(ROOT / "Clients/Ruby/lib"),
+        "PYTHONPATH": f"{ROOT / 'Clients/Python'}:{ROOT / '.build/senders'}"} | variables
+    with background(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                    text=True) as program:
+        def call(*arguments: object) -> list:
+            print(json.dumps(arguments), file=program.stdin, flush=True)
+            if not (line := program.stdout.readline()):
+                raise Failed(f"{' '.join(map(str, command))} has exited")
+            return json.loads(line)
+        yield call
+
+
+def build_node_client(session: Session) -> None:
+    """Compiles Clients/Node into the module `built-client` of a sender."""
+    run([tool("tsc"), "--project", ROOT / "Clients/Node", "--outDir", session.dir / "built-client",
+         "--typeRoots", ROOT / ".build/node-types/node_modules/@types"], 300)
 
 
 def mailer_row(session: Session, node: Node, key: str, name: str, *command: object) -> Row:
@@ -46,16 +74,10 @@ def mailer_row(session: Session, node: Node, key: str, name: str, *command: obje
     path = session.dir / "newsletter.html"
     path.write_text(HTML, encoding="ascii")
     recipients = (people.address(number).decode() for number in itertools.count())
-    environment = os.environ | {
-        "QUELL_NODES": f"http://{node.http}", "QUELL_KEY": node.cluster.api_key,
-        "NODE_PATH": f"{session.dir}:/usr/share/nodejs",
-        "PYTHONPATH": f"{ROOT / 'Clients/Python'}:{ROOT / '.build/senders'}"}
-    with background([*map(str, command), path], env=environment, stdin=subprocess.PIPE,
-                    stdout=subprocess.PIPE, text=True) as program:
+    with sender(session, node, [*command, path]) as call:
         def send(uses_quell: bool) -> tuple[float, bytes]:
             batch = list(itertools.islice(recipients, MESSAGES_PER_CALL))
-            print(json.dumps([uses_quell, batch]), file=program.stdin, flush=True)
-            seconds, count, last = json.loads(program.stdout.readline() or "[0, 0, 0]")
+            seconds, count, last = call(uses_quell, batch)
             if count != len(batch):
                 raise Failed(f"{name} sent {count} of {len(batch)} messages")
             return 1e3 * seconds / count, last.encode()
@@ -120,11 +142,10 @@ def newsletter_rows(session: Session) -> list[Row]:
 
 def mailer_rows(session: Session) -> list[Row]:
     """mailers: the same message through Nodemailer, Action Mailer and Symfony Mailer."""
-    run([tool("tsc"), "--project", ROOT / "Clients/Node", "--outDir", session.dir / "built-client",
-         "--typeRoots", ROOT / ".build/node-types/node_modules/@types"], 300)
+    build_node_client(session)
     commands = {
         "Nodemailer": [tool("node"), PROGRAMS / "nodemailer.cjs"],
-        "Action Mailer": [tool("ruby"), "-I", ROOT / "Clients/Ruby/lib", PROGRAMS / "rails.rb"],
+        "Action Mailer": [tool("ruby"), PROGRAMS / "rails.rb"],
         "Symfony Mailer": [tool("php"), PROGRAMS / "symfony.php"]}
     with session.node(*FLAGS) as node:
         return [mailer_row(session, node, "mailers", name, *command)

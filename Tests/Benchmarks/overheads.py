@@ -12,7 +12,7 @@ import people
 from api import FORM, ONE_CLICK, Api
 from cached import Asked, checks
 from cluster import Node
-from deployed import deploy, fn
+from deployed import deploy, new_rule
 from drivers import pgbench, wrk
 from processes import Failed, processor_seconds, run, settle
 from references import Postgres
@@ -167,7 +167,7 @@ def empty_start(cache: Node, role_account: str) -> float:
 
 def cache_start_rows(session: Session) -> list[Row]:
     """cache-start: the start of an empty cache node with a JavaScript rule, and without one."""
-    fn(session, "new", "starting", "--like", "role-accounts")
+    new_rule(session, "starting")
     with session.nodes(1, "--worker-threads", "1", caches=1) as (_, plain), \
             session.nodes(1, "--worker-threads", "1", caches=1) as (upstream, scripted):
         deploy(session, upstream, session.dir / "starting")

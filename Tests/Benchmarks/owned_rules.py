@@ -4,7 +4,7 @@ import os
 
 import cluster
 import people
-from deployed import KNOWN, fn, told
+from deployed import KNOWN, fn, new_rule, told
 from drivers import write_requests, wrk
 from processes import Failed
 from rules import activate_for, new_tenant
@@ -40,14 +40,14 @@ def measure(session, node, tenants):
 
 def rule_rows(session):
     """rules: the role-accounts example as each tenant's own rule, on one worker thread."""
-    fn(session, "new", "owned", "--like", "role-accounts")
+    new_rule(session, "owned")
     fn(session, "build", "owned")
     rows, tenants = [], []
     with session.node("--worker-threads", "1") as node:
         for count in (1, TENANTS):
             while len(tenants) < count:
                 tenants.append(new_tenant(node.cluster))
-                activate_for(node.cluster, session.dir / "owned/.build/owned.qfn", tenants[-1][0])
+                activate_for(node.cluster, session.dir / "owned/.build/check.qfn", tenants[-1][0])
             rates, memory = measure(session, node, tenants)
             rows.append(Row(
                 "rules", f"HTTP GET check with {count} tenants' rules; anonymous memory",

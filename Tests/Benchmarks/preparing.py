@@ -1,5 +1,6 @@
 """Row prepare: the batches of the sending day on one node, without its opt-outs."""
 
+import json
 import time
 
 import cluster
@@ -7,12 +8,12 @@ import rounds
 from cluster import Node
 from deployed import at_rest
 from drivers import write_requests, wrk
-from processes import Failed, run
+from processes import Failed, metrics, run
 from reading import decisions
 from references import Valkey
 from rounds import Paired, alternate, warm_up
 from sending_day import (
-    PUBLIC_URL, Https, Side, batches, fill_nodes, fill_valkey, require_same_decisions)
+    BATCH, PUBLIC_URL, Https, Side, batches, fill_nodes, fill_valkey, require_same_decisions)
 from session import Row, Session, paired
 
 CONNECTIONS = 12
@@ -74,12 +75,37 @@ def clock_rate(session: Session, node: Node, body: str) -> float:
     return total / seconds
 
 
+def decision_log_row(session: Session, https: Https, plain: Side, bodies: list[str]) -> Row:
+    """A node with `decision_log` beside one without, while the rule denies a tenth of the mail."""
+    asked = [json.loads(body) for body in bodies]
+    for batch in asked:
+        batch["addresses"][::10] = [f"info@shop{n}.example" for n in range(BATCH // 10)]
+    bodies, log = [json.dumps(batch) for batch in asked], session.dir / "decisions.log"
+    with session.node("--worker-threads", "1", *PUBLIC_URL) as node:
+        fill_nodes(session, [node])
+        logged = https.serve([node], QUELL_DECISION_LOG=str(log))
+        require_same_decisions(plain, logged, bodies[:5])
+        measured = alternate(
+            lambda: plain.run(bodies, session.seconds), lambda: logged.run(bodies, session.seconds),
+            session.rounds, session.say)
+        if dropped := metrics(node)["quell_access_log_dropped_total"]:
+            raise Failed(f"the decision log dropped {dropped:,.0f} lines")
+        denied = sum(decisions(node).values()) // 10
+        cluster.eventually(
+            lambda: log.read_bytes().count(b"\n") >= denied, "a line for each denial", 30)
+    return paired(
+        "prepare", "messages per CPU second, a tenth denied by a rule, with decision_log | without",
+        measured, "k/s", ">= 0.9", lambda ratio: ratio >= 0.9, 1e-3)
+
+
 def prepare_rows(session: Session) -> list[Row]:
     """prepare: batches with TLS and a rule, beside Node with Valkey, and on two worker threads."""
     https, bodies, rows = Https(session), batches(session.marks), []
     with session.node("--worker-threads", "1", *PUBLIC_URL) as node:
         fill_nodes(session, [node])
         ours = https.serve([node])
+        if not rounds.is_beside:
+            rows.append(decision_log_row(session, https, ours, bodies))
         with session.server(Valkey) as valkey, https.reference(session, [valkey]) as signed:
             fill_valkey(session, valkey)
             for mode, name in (("links", "a rule"), ("mail", "a rule and a mail domain")):

@@ -9,7 +9,7 @@ import cluster
 import people
 import rounds
 from calling import LIBRARY
-from deployed import KNOWN, at_rest, deploy, fn
+from deployed import KNOWN, at_rest, deploy, fn, new_rule
 from drivers import write_requests, wrk
 from processes import Failed, Server, processor_seconds, run, settle, tool
 from reading import half_hit
@@ -47,7 +47,7 @@ def cost_rows(session, folder):
         for isolation, calls in COSTS:
             said = run([
                 cluster.BINARY, "function-child", "script-cost", LIBRARY, "wide",
-                folder / ".build" / "rules.qfn", session.dir / "cache" / "quell" / "code",
+                folder / ".build" / "check.qfn", session.dir / "cache" / "quell" / "code",
                 isolation, calls], 120)
             taken[isolation].append(float(said.split()[0]) / 1e3)
         rounds.end_turn()
@@ -66,7 +66,7 @@ def path(person):
 
 def script_rows(session):
     """js: a TypeScript check: its cost in the host, and HTTP checks beside Node with Redis."""
-    fn(session, "new", "rules", "--like", "role-accounts")
+    new_rule(session, "rules")
     rows = cost_rows(session, session.dir / "rules")
     asked = people.sample(KNOWN, 20_000)
     cores = os.sched_getaffinity(0)
@@ -110,7 +110,7 @@ def script_rows(session):
 
 def batch_rows(session):
     """rule-batch: compact batches of 10,000 through the TypeScript rule."""
-    fn(session, "new", "batched", "--like", "role-accounts")
+    new_rule(session, "batched")
     body = b"\n".join(DENIED + people.sample(KNOWN, 9_998))
     with session.node("--worker-threads", "1") as node:
         deploy(session, node, session.dir / "batched")

@@ -16,7 +16,7 @@ import people
 import rounds
 from certificates import Authority
 from cluster import Node, eventually
-from deployed import deploy, fn
+from deployed import deploy, new_rule
 from processes import Failed, Server, processor_seconds, settle, tool
 from references import Valkey
 from rounds import Paired, alternate, percentile, warm_up
@@ -160,13 +160,14 @@ class Https:
         folder.mkdir()
         authority = Authority(folder)
         self.issued, self.context = authority.issue("node"), authority.context()
+        self.ca_file = authority.file
 
-    def serve(self, nodes: list[Node]) -> Side:
+    def serve(self, nodes: list[Node], **environment: str) -> Side:
         """Restarts the first node with TLS, and returns its senders."""
         node = nodes[0]
         node.kill()
         node.run(env={"QUELL_TLS_CERT": str(self.issued.cert), "QUELL_TLS_LISTENERS": "http",
-                      "QUELL_TLS_KEY": str(self.issued.key)})
+                      "QUELL_TLS_KEY": str(self.issued.key), **environment})
         return Side(cluster.split(node.http)[1], [one.pid for one in nodes], self.context,
                     node.cluster.api_key)
 
@@ -180,7 +181,7 @@ class Https:
 def fill_nodes(session: Session, nodes: list[Node]) -> None:
     """Gives the tenant its records, every feature and the rule role-accounts."""
     if not (session.dir / "daily").exists():
-        fn(session, "new", "daily", "--like", "role-accounts")
+        new_rule(session, "daily")
     people.load(nodes[0], session.csv(session.marks), people.suppressed(session.marks))
     for node in nodes:
         settle(node, 1_200)

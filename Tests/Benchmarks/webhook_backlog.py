@@ -3,11 +3,12 @@
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 
+import rounds
 from api import Api, one_click
 from cluster import Node, address, call, outlast
 from fn import deploy_shipped
 from overheads import sampled
-from rounds import repeated
+from processes import settle
 from rules import new_tenant
 from session import Row, Session
 from webhook_batches import PATH, unsubscribes
@@ -58,10 +59,19 @@ def backlog_rows(session: Session) -> list[Row]:
         node = nodes[0]
         deploy_shipped(node.cluster, "webhook")
         _, key = new_tenant(node.cluster)
-        rates = repeated(lambda: lone_rate(node, key, session.seconds), session.rounds)
+
+        def one_round() -> float:
+            rate = lone_rate(node, key, session.seconds)
+            # Checkpoints that are still running would slow the other build's turn.
+            for one in nodes:
+                settle(one)
+            return rate
+        rates = rounds.repeated(one_round, session.rounds)
+        lone = sampled("fairness", f"webhook events stored from {LONE_CONNECTIONS} connections",
+                       list(rates), "k/s")
+        lone.least_speed = 0.9
+        if rounds.is_beside:
+            return [lone]
         lost = lost_clicks(node, key)
-    lone = sampled("fairness", f"webhook events stored from {LONE_CONNECTIONS} connections",
-                   list(rates), "k/s")
-    lone.least_speed = 0.9
     return [lone, Row("fairness", f"clicks lost beside webhook batches on {STORM_CONNECTIONS} "
                       "connections", f"{lost} of 100", goal="0", is_met=not lost)]
