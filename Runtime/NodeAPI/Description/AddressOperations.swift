@@ -7,7 +7,7 @@ extension Operation {
         "List suppressed recipients with their stored addresses. Needs the scope `addresses`.",
         query: [
             Parameter("after", .pattern("^([0-9a-fA-F]{32})?$"), "The previous page's `next`."),
-            Parameter("limit", .whole(1...Limits.recipientsPageCount), "Page size, by default 100."),
+            Parameter("limit", .whole(1...Limits.recipientsPageCount), "The default is 100."),
             Parameter("stream", .nameOrAll, "Only records for this stream or for all mail."),
             Parameter("reason", .reason, "Only records with this reason."),
         ],
