@@ -173,6 +173,16 @@ def test_a_page_view_in_traffic_keeps_its_opt_out_buttons(cluster, tmp_path):
     run("rm", "preferences", "--cluster", cluster.file)
 
 
+def test_a_rollback_to_the_good_version_is_safe_after_any_failed_deploy(cluster, tmp_path):
+    """The nodes know nothing of one that fails before its upload."""
+    deploy(cluster, hook(tmp_path, "scripted", "true"))
+    good = deploy(cluster, hook(tmp_path, "scripted", "e.email"))["digest"]
+    for condition in ("no syntax", "false"):
+        assert attempt(cluster, "deploy", hook(tmp_path, "scripted", condition)).returncode != 0
+        assert attempt(cluster, "rollback", "scripted", "--to", good).returncode == 0
+        assert activation(cluster, "scripted")["digest"] == good
+
+
 def test_a_rollback_undoes_only_a_deploy_that_happened(cluster, tmp_path):
     def rule(number, verdict="deny"):
         source = f'export default {{ number: {number}, check: () => "{verdict}" }};'
