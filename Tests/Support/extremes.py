@@ -1,4 +1,4 @@
-"""Every message of Docs/internals/formats.md as a list of fields, and again with extreme numbers.
+"""Every message between nodes as a list of fields, and again with extreme numbers.
 
 A field is a number (its bytes, its ordinary value) or bytes. `spoken` puts each number in turn to
 each of its extremes, then all of them at once, then the lists to nothing and to their largest.

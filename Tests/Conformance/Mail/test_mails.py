@@ -15,7 +15,16 @@ from mails import SHARED, expected, hand
 
 KINDS = ["other", "noise", "stop", "complaint", "dead", "bounce"]
 
-# Docs/decisions/0034 says why.
+# Where Quell and sisimai differ; Docs/decisions/0034 has the rule. Hard only for sisimai:
+#   postfix-80, exim-37  The server refused the sender, not the recipient.
+#   trendmicro-03        "Invalid recipient" appears only in the returned message.
+#   sendmail-15          The name that does not resolve is a mail host's, not the domain's.
+#   postfix-05           "User unknown" comes with the temporary code 450.
+#   v5sendmail-04        The replies for several recipients run together.
+# Hard only for Quell: in rfc3464-01, the status 5.1.1 outranks "disk space" in the text. The others
+# say that the user is unknown, and mention neither DATA nor a policy.
+# Hard for neither: sendmail-48 has 5.7.1, the status for a policy. In office365-04 and rfc3464-57,
+# "550 : User unknown" names no recipient, and KDDI sends that reply to DATA.
 MISSED = {"lhost-exim-37", "lhost-postfix-80", "lhost-sendmail-15", "lhost-trendmicro-03",
           "lhost-postfix-05", "lhost-v5sendmail-04"}
 UNKNOWN = {
