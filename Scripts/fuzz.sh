@@ -19,7 +19,7 @@ cd "$(dirname "$0")/.."
 
 seconds=${1:-60}
 targets=(resp http token link form csv ndjson qfn address mail peer register member log cache state
-    sheet hashes evidence webhook milter table site h11 scripts)
+    sheet hashes evidence webhook milter table site notice outbound h11 scripts)
 [[ $# -ge 2 ]] && targets=("$2")
 scratch=.build-fuzz
 built=$scratch/release
@@ -49,7 +49,7 @@ build() {
     local objects=() parts=(Suppression Cluster Wire Lists CGMime Mail Address FunctionKit
         FunctionHost CWasmtime Token EventLoop Servers Storage CLLHTTP Crypto CryptoBoringWrapper
         Cipher CCipher CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims Unpack
-        WebhookFunction ChildProcess Milter Disk CTLSServer)
+        WebhookFunction ChildProcess Milter Disk CTLSServer Charsets)
     for module in "${parts[@]}"; do
         [[ -d $built/$module.build ]] || continue
         mapfile -t -O "${#objects[@]}" objects < <(find "$built/$module.build" -name '*.o')
