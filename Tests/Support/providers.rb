@@ -108,8 +108,10 @@ end
 
 module SendGridActionMailer
   # Sends only the headers in `headers`, and a further message for each of the `personalizations`.
-  # The application finds the ID in the response.
+  # The application finds the ID in the response, which is also the only sign of an error.
   class DeliveryMethod < StandIn
+    Response = Struct.new(:status_code, :to_s)
+
     def deliver!(mail)
       entries = given(mail, :personalizations).to_a.map(&:deep_stringify_keys)
       entries << { "to" => mail.destinations.map { { "email" => _1 } } } if mail.destinations.any?
@@ -119,10 +121,10 @@ module SendGridActionMailer
              to: people.map { _1["email"] },
              values: entry["dynamic_template_data"] || given(mail, :dynamic_template_data))
       end
-      settings[:return_response] ? responses.first : self
+      settings[:return_response] ? Response.new(@status.to_s, responses.first) : self
     end
 
-    def throttled = Struct.new(:status_code).new("429")
+    def throttled = nil
   end
 end
 

@@ -149,6 +149,16 @@ def test_personalizations_are_checked(provider: Provider, own: Cluster) -> None:
     assert done["status"][LEFT] == done["status"][DEAD] == "suppressed"
 
 
+@pytest.mark.parametrize("status", ["400 Bad Request", "503 Service Unavailable"])
+def test_a_copy_that_sendgrid_rejects_is_not_sent(provider: Provider, status: str) -> None:
+    """Its adapter only returns the response."""
+    provider.answer = lambda asked: reply(
+        {"MessageID": "id"}, status if BOB.encode() in asked.body else "202 Accepted")
+    assert f"rejected a copy with status {status[:3]}" in str(provider.send("sendgrid", mail(BOB)))
+    assert "some copies failed" in str(provider.send("sendgrid", mail(BOB, ANN)))
+    assert provider.recipients == [[BOB], [BOB], [ANN]]
+
+
 def test_a_receipt_needs_only_personalizations(provider: Provider) -> None:
     entries = [{"to": [{"email": one}]} for one in (LEFT, DEAD, ANN)]
     provider.send("sendgrid", mail(headers={"personalizations": entries}, **RECEIPT))

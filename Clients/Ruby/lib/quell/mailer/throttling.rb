@@ -17,13 +17,15 @@ module Quell
 
       # SES has throttled recipients inside a response with status 200.
       class Deferred < StandardError; end
+      # SendGrid has answered with an error, which its adapter did not raise.
+      class Rejected < StandardError; end
 
       def self.error?(error)
         CLASS_NAME.match?(error.class.name) || MESSAGE.match?(error.message.b) || status?(error) ||
           (error.respond_to?(:service_code) && SPARKPOST_CODES.include?(error.service_code.to_s))
       end
 
-      # Delivers a copy. By default, SendGrid's adapter only prints that it was throttled.
+      # Delivers a copy. By default, SendGrid's adapter raises no error if it is rejected.
       def self.deliver(method, copy)
         return method.deliver!(copy) unless sendgrid?(method)
 
@@ -31,6 +33,9 @@ module Quell
         method.instance_variable_set(:@settings, settings.merge(return_response: true))
         response = method.deliver!(copy)
         raise NotSent, "the provider has throttled a copy" if status?(response)
+
+        code = response.status_code.to_i
+        raise Rejected, "SendGrid has rejected a copy with status #{code}" if code >= 300
 
         settings[:return_response] ? response : method
       end
