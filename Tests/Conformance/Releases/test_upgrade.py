@@ -7,12 +7,11 @@ the released commit itself, where `Scripts/released.sh` has built it.
 import json
 import re
 import shutil
-import subprocess
 
 import pytest
 
 from api import Api, one_click
-from cluster import BINARY, DEADLINE, RELEASE, ROOT, Cluster, address, eventually, is_running, quell
+from cluster import BINARY, RELEASE, ROOT, Cluster, address, eventually, is_running, quell
 from joining import joiner
 from planted import is_linked
 from releases import (
@@ -212,11 +211,8 @@ def test_status_and_the_guide_list_the_features_that_wait(fresh):
 def released(tmp_path):
     """Three nodes that the released commit has founded and runs."""
     cluster = Cluster(tmp_path / "c", nodes=3)
-    subprocess.run(
-        [RELEASED, "dev", "--detach", "--dir", cluster.dir, *cluster.flags],
-        check=True, capture_output=True, timeout=DEADLINE)
-    cluster.read()
     try:
+        cluster.start(program=RELEASED)
         for node in cluster.nodes:
             node.wait_ready()
         yield cluster
