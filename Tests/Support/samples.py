@@ -15,6 +15,11 @@ from scripts import needs_engine
 
 SAMPLES = ROOT / "Tests" / "Released"
 NAMES = sorted(archive.name.removesuffix(".tar.gz") for archive in SAMPLES.glob("*.tar.gz"))
+# Each of these continues the sample of an earlier commit.
+KILLED = {"0.9.0-format2-killed": "7c32178", "0.9.0-format3-killed": "e8ccb23",
+          "0.9.0-format8-killed": "4fac0d12"}
+# 2027-01-06: every sample has been written, and none of their pauses has ended.
+SAMPLE_DAY = 1_799_193_600
 # A sample with JavaScript makes each node compile the engine, for which a node allows 60 seconds.
 START_SECONDS = 120
 # The code that a sample's nodes compiled at their first start, by admin key and path.

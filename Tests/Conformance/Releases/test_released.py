@@ -3,21 +3,12 @@
 Tests/Released/README.md describes the samples.
 """
 
-import collections
-import gzip
-import re
-
 import pytest
 
-import ports
-from api import Api, call, one_click, visit
+from api import Api, call, visit
 from clock import clock_at
-from cluster import Cluster, address, eventually
-from dark import alive
-from joining import joiner
-from samples import (
-    SAMPLES, accept, denies, described, exported, forget_birth, in_place, running, since, start,
-    unpack, upgraded)
+from cluster import eventually
+from samples import KILLED, SAMPLE_DAY, accept, exported, running, since, unpack
 
 # The time and method of each sample's consents, by commit. Release 0.1.0 stored no time.
 CONSENTS = {
@@ -38,28 +29,9 @@ CONSENTS = {
     "47a15c22": [("2027-01-05T11:54:11.472Z", "double-opt-in"),
                  ("2027-01-05T11:54:31.177Z", "settings page")],
 }
-# Each of these continues the sample of an earlier commit.
-KILLED = {"0.9.0-format2-killed": "7c32178", "0.9.0-format3-killed": "e8ccb23",
-          "0.9.0-format8-killed": "4fac0d12"}
 # The records of tenants that the sample's export does not cover, as that release counted them.
 OTHER_RECORDS = {"3de15da": 3, "538252a": 3, "656a973": 3, "1e75f19": 4, "4fac0d12": 4,
                  "47a15c22": 4}
-# 2027-01-06: every sample has been written, and none of their pauses has ended.
-SAMPLE_DAY = 1_799_193_600
-
-
-@pytest.fixture
-def clock(tmp_path):
-    """The environment of nodes for which it is SAMPLE_DAY."""
-    return clock_at(SAMPLE_DAY, tmp_path)
-
-
-@pytest.fixture(params=since(1))
-def sample(request, tmp_path):
-    """An unpacked sample: its directory, and what its nodes must answer."""
-    told = unpack(request.param, tmp_path)
-    return tmp_path, told | {"commit": KILLED.get(request.param, told["commit"]),
-                             "is_killed": request.param in KILLED}
 
 
 def consents(api, told):
@@ -70,12 +42,14 @@ def consents(api, told):
         for consent in mark.get("consents", ())]
 
 
-def test_what_a_release_wrote_is_there(sample, clock):
+@pytest.mark.parametrize("name", since(1))
+def test_what_a_release_wrote_is_there(name, tmp_path):
     """Settings, marks, links and functions. Copied directories count as put back, so nobody is
     allowed before `quell recover accept`; whoever was denied is."""
-    directory, told = sample
-    with running(directory, told, clock) as cluster:
-        if told["is_killed"]:
+    told = unpack(name, tmp_path)
+    told["commit"] = KILLED.get(name, told["commit"])
+    with running(tmp_path, told, clock_at(SAMPLE_DAY, tmp_path)) as cluster:
+        if name in KILLED:
             cluster.settle()
         for node in cluster.nodes:
             answers(node, told)
@@ -115,95 +89,3 @@ def answers(node, told):
     eventually(
         lambda: call(node.http, "GET", function["path"]).text == function["body"],
         "the deployed function answers")
-
-
-def test_a_start_raises_its_format_and_loses_nothing(sample, clock):
-    """Opt-outs from before and after `quell upgrade finalize` outlive a kill of all nodes."""
-    directory, told = sample
-    for name in ("n1", "n2", "n3"):
-        forget_birth(directory / name)
-    with running(directory, told, clock) as cluster:
-        first, readers = cluster.nodes[0], [address() for _ in range(20)]
-        assert {node.status()["format"]["disk"] for node in cluster.nodes} == {9}
-        for reader in readers[:10]:
-            assert one_click(first, Api(first).token(reader)).status == 200
-        eventually(lambda: all(len(list(node.data.glob("*.log"))) >= 2 for node in cluster.nodes),
-                   "segments on every node")
-        cluster.finalize("--force")
-        for reader in readers[10:]:
-            assert one_click(first, Api(first).token(reader)).status == 200
-        for node in cluster.nodes:
-            node.kill()
-        start(cluster, clock)
-        for node in cluster.nodes:
-            eventually(lambda node=node: denies(node, readers), f"{node.name} denies all")
-            eventually(lambda node=node: len(exported(Api(node), told))
-                       >= len(told["marks"]) + len(readers), f"{node.name} exports all")
-            rows = exported(Api(node), told)
-            assert set(told["marks"]) <= set(rows)
-            assert len(rows) == len(told["marks"]) + len(readers)
-
-
-@pytest.mark.parametrize("name", [one for one in since(1) if one.values[0] in KILLED])
-def test_each_killed_voter_gets_every_acknowledged_opt_out(name, tmp_path, clock):
-    """A voter that runs alone can deny only what its own disk holds."""
-    told = in_place(name, tmp_path)
-    clicked = list(told["checks"][-1]["decisions"])
-    cluster = Cluster(tmp_path, base=described(tmp_path, told), nodes=3)
-    cluster.read()
-
-    def denied_by_each_alone():
-        counts = []
-        for node in cluster.nodes:
-            alive(node, clock)
-            found = [result["decision"] for result in Api(node).check_many(clicked)]
-            assert "allow" not in found, node.name
-            counts.append(found.count("deny"))
-            node.kill()
-        return counts
-
-    try:
-        assert denied_by_each_alone() == [40, 40, 20]
-        # --force keeps the sample's own webhook.
-        for step in (cluster.settle, lambda: cluster.finalize("--force")):
-            start(cluster, clock)
-            for node in cluster.nodes:
-                eventually(lambda node=node: denies(node, clicked), f"{node.name} denies all")
-            step()
-            for node in cluster.nodes:
-                node.kill()
-            assert denied_by_each_alone() == [40, 40, 40]
-    finally:
-        cluster.stop()
-
-
-def test_a_cache_node_of_format_5_starts_and_gets_an_outbox(tmp_path):
-    with upgraded("unfinalized/format5-cache", tmp_path) as (cluster, _, told):
-        cache = joiner(cluster, "c1", "z1", cluster.node.entry["peer"],
-                       flags=[("--storage-mode", "cache")])
-        api = Api(cache)
-        assert (api.decision(told["opted_out"]), api.decision(told["allowed"])) == ("deny", "allow")
-        token = api.token(told["allowed"])
-        cluster.node.stop()
-        assert one_click(cache, token).status == 503
-        cache.kill()
-        cluster.node.run()
-        assert Api(cluster.node).decision(told["allowed"]) == "allow"
-        cache.run()
-        eventually(lambda: Api(cluster.node).decision(told["allowed"]) == "deny", "the click")
-
-
-def test_no_test_gets_a_port_that_a_sample_remembers(monkeypatch):
-    remembered = {
-        int(port) for archive in SAMPLES.rglob("*.tar.gz")
-        for port in re.findall(rb"127\.0\.0\.1:(\d{5})", gzip.decompress(archive.read_bytes()))}
-    assert remembered
-    # Another process may own these ports, so they are not probed.
-    monkeypatch.setattr(ports, "free_port", lambda port: True)
-    for port in remembered:
-        first = port - port % ports.RANGE_PORTS
-        blocks = range(first, first + ports.RANGE_PORTS, 10)
-        monkeypatch.setattr(ports, "BLOCKS", collections.deque(blocks))
-        for _ in blocks:
-            base = ports.free_block(3)
-            assert port not in range(base, base + 30), "add its base port to ports.SAMPLE_BASES"
