@@ -220,6 +220,25 @@ private struct Node {
         #expect(said == [[.allow, .allow], [.allow, .deny], [.deny, .allow]])
     }
 
+    @Test("tenants take turns, however many requests each has")
+    func tenants() throws {
+        var node = Node { ($0.scanQueriesCount, $0.scanWindowCount) = (4, 4) }
+        for first in 0..<10 as Range<UInt64> { node.scan(batch(first * 8..<first * 8 + 8), at: 1) }
+        for number in 1...6 as ClosedRange<UInt64> {
+            let other = Query(
+                person: Person(tenant: TenantID(raw: 8), recipient: person(number).recipient),
+                stream: StreamID(raw: 1),
+                topic: TopicID(raw: 1),
+                streamClass: .marketing,
+                domain: nil
+            )
+            node.scan([other, other], at: 1)
+        }
+        for at in 0..<6 { try node.answer(at, at: 2) }
+        let tenants = node.sent.map { Set($0.scan.queries.map(\.person.tenant.raw)) }
+        #expect(tenants == [[7], [7], [8], [7], [8], [7], [8]])
+    }
+
     @Test("a silent upstream node is asked twice; then all that waits is unknown")
     func silence() throws {
         var node = Node { ($0.scanQueriesCount, $0.scanWindowCount) = (4, 4) }

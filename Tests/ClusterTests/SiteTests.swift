@@ -263,6 +263,26 @@ extension SiteSettings {
         }
     }
 
+    @Test("a new function and its reports wait until its artifact has shown its owner")
+    func unknownOwner() {
+        let digest: ArtifactDigest = RolloutStory.digest(1)
+        let new = register(.function(Activation(name: "new", digest: digest, previous: nil)))
+        let reports = [TrialReport(name: "new", generation: 1, digest: digest)]
+        let early = rights.outgoing(.rollout(.report(reports)), functions: functions())
+        #expect(early == .rollout(.report([])))
+        for (owner, count) in [("globex", 0), ("acme", 1), (nil, 1)] as [(String?, Int)] {
+            var settings: SiteSettings = SiteSettings(startedNanos: 0)
+            _ = settings.lease(requestedAt: 1)
+            let known: Rollout = functions([("new", owner)])
+            let sent = [functions(), functions(), known].map {
+                settings.set([new], having: $0, at: 2)?.count
+            }
+            #expect(sent == [0, 0, count])
+            let told = rights.outgoing(.rollout(.report(reports)), functions: known)
+            #expect(told == .rollout(.report(Array(reports.prefix(count)))))
+        }
+    }
+
     @Test("a node's report keeps only versions that exist, and a site has few absent nodes")
     func inventedFunctions() {
         var claimed: NodeReport = sender

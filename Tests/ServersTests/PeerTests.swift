@@ -158,6 +158,23 @@ private func key(_ text: String) -> PeerKey? { PeerKey(Array(text.utf8).span) }
         rig.close()
     }
 
+    @Test("under the half rule, each client gets half of the connections that are left")
+    func halves() throws {
+        let rig = try RESPRig {
+            ($0.bounds.connections, $0.bounds.halvesForPeers) = (8, true)
+            $0.bounds.proxyHeaders = .loopback
+        }
+        var admitted = [0, 0]
+        for host in [0, 0, 0, 0, 0, 0, 1, 1, 1] {
+            let client = try rig.client("PROXY TCP4 203.0.113.\(host) 192.0.2.1 1 2\r\n" + auth)
+            rig.until { client.got == "+OK\r\n" || client.hasFinished }
+            if !client.hasFinished { admitted[host] += 1 }
+            rig.until { rig.server.traffic.open == admitted[0] + admitted[1] }
+        }
+        #expect(admitted == [4, 2])
+        rig.close()
+    }
+
     @Test("the service can ask whom an exchange is counted against")
     func peerOf() throws {
         let rig = try Rig()

@@ -2,8 +2,10 @@
 
 import Suppression
 import Testing
+import Wire
 
 @testable import Imports
+@testable import Servers
 @testable import WorkerCore
 
 private let (a, b, c) = (TenantID(raw: 1), TenantID(raw: 2), TenantID(raw: 3))
@@ -32,6 +34,39 @@ private final class Work: TakesTurns {
         }
         #expect(single.lastTurn == 60)
         #expect(many.allSatisfy { $0.lastTurn > 30 })
+    }
+
+    @Test("each owner of shadows gets half of the queue that is left")
+    func shadows() {
+        var room = ComparisonRoom()
+        let owners: [Substring] = ["a", "b", "c"]
+        let counts = owners.map { owner in (0..<20).count { _ in room.take(1 << 20, for: owner) } }
+        #expect(counts == [8, 4, 2])
+        for (owner, count) in zip(owners, counts) { room.free(count << 20, of: owner) }
+        #expect(room.takenBytes == 0)
+    }
+
+    @Test("a full table of tracked keys forgets only the tenant that keeps most")
+    func trackedKeys() throws {
+        func person(_ number: UInt64) -> Person {
+            Person(tenant: number < 3 ? b : a, recipient: Recipient(high: number, low: 0))
+        }
+        let seats = [0, 1].map { RESPSeat(Exchange(slot: $0, generation: 1, request: 1)) }
+        var tracked = Tracked()
+        tracked.capacity = 10
+        let (words, bytes): ([RESPWord], [UInt8]) = ([], [])
+        let parsed = RESPTracking(words.span, bytes.span)
+        let tracking = try #require(parsed)
+        tracked.begin(tracking, seats[0], of: a)
+        tracked.begin(tracking, seats[1], of: b)
+        let noted = (0..<12 as Range<UInt64>).count {
+            tracked.note(person($0), [1], seats[$0 < 3 ? 1 : 0])
+        }
+        let cleared = tracked.takeLargest()
+        let again = (20..<40 as Range<UInt64>).count { tracked.note(person($0), [1], seats[0]) }
+        let kept = tracked.take((0..<10).map(person))
+        #expect(noted == 10 && cleared == [seats[0]] && again == 7)
+        #expect(kept == [seats[1]: [[1], [1], [1]]])
     }
 
     @Test("alone a tenant gets half of the places, and there is one left for whoever comes next")
