@@ -24,7 +24,7 @@ CONTENTS = "Docs/README.md"
 SHOWN_AS_THEY_ARE = (".md", ".png", ".svg")
 MARKDOWN = MarkdownIt("commonmark").enable("table")
 log = logging.getLogger("mkdocs.manual")
-# Decisions are not in the navigation, and MkDocs would list each of them at every start.
+# MkDocs would list each page that is not in the navigation, such as the decisions, at every start.
 logging.getLogger("mkdocs.structure.nav").setLevel(logging.WARNING)
 parsed: dict[str, list[Token]] = {}
 

@@ -5,6 +5,7 @@
 
 const RESULTS_COUNT = 30;
 const SUMMARY_LENGTH = 240;
+const HEADING_BOOST = 2;
 // Pages about history and internals rank below the guides and references.
 const BACKGROUND = /^(CHANGELOG|Docs\/decisions|Docs\/internals|Tests)\b/;
 
@@ -12,12 +13,14 @@ function bestSections(sections, text) {
   const index = lunr((builder) => {
     builder.ref("position");
     builder.field("pageTitle");
-    builder.field("title");
+    builder.field("title", { boost: HEADING_BOOST });
     builder.field("text");
     sections.forEach((section, position) => builder.add(
       { ...section, position }, { boost: BACKGROUND.test(section.page) ? 0.6 : 1 }));
   });
-  const words = lunr.tokenizer(text).map(lunr.trimmer).map(String).filter(Boolean);
+  // A heading says "number of" where a question says "how many", and Lunr knows no synonyms.
+  const asked = text.replace(/\bhow many\b/i, "number of");
+  const words = lunr.tokenizer(asked).map(lunr.trimmer).map(String).filter(Boolean);
   const byPage = new Map();
   for (const { ref } of words.length ? index.query((query) => query.term(words)) : []) {
     if (!byPage.has(sections[ref].page)) byPage.set(sections[ref].page, sections[ref]);

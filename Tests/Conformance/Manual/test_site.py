@@ -56,7 +56,7 @@ class Html(HTMLParser):
 
 def test_every_link_of_the_site_leads_somewhere(site):
     pages = {f"/{page.relative_to(site)}": Html(page.read_text()) for page in site.rglob("*.html")}
-    assert len(pages) > 150
+    assert len(pages) > len(list(ROOT.glob("Docs/**/*.md"))) > 90
     files = {f"/{file.relative_to(site)}" for file in site.rglob("*") if file.is_file()}
     broken = []
     for path, page in pages.items():
@@ -89,32 +89,63 @@ def test_a_broken_link_fails_the_build(tmp_path):
 
 
 @pytest.fixture(scope="module")
-def search(site, tmp_path_factory):
-    """Types a query into the home page's search box, and returns the pages of the results."""
+def reader(site, tmp_path_factory):
+    """A browser, and the address at which it finds the site."""
     from browser import Browser
     handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=site)
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         browser = Browser(tmp_path_factory.mktemp("chromium"))
-        home = f"http://127.0.0.1:{server.server_port}/"
-
-        def results(query):
-            browser.driver.get(home)
-            browser.driver.find_element("name", "q").send_keys(query + "\n")
-            urls = eventually(lambda: browser.driver.execute_script(
-                "return [...document.querySelectorAll('#results a')]"
-                ".map(link => link.pathname)"), f"results for {query}")
-            return [url[1:].replace(".html", ".md") for url in urls]
         try:
-            browser.resize(1280)
-            yield results
+            yield browser, f"http://127.0.0.1:{server.server_port}/"
         finally:
             browser.driver.quit()
             server.shutdown()
 
 
+@pytest.fixture
+def search(reader):
+    """Types a query into the home page's search box, and returns the pages of the results."""
+    browser, home = reader
+    browser.resize(1280)
+
+    def results(query):
+        browser.driver.get(home)
+        browser.driver.find_element("name", "q").send_keys(query + "\n")
+        urls = eventually(lambda: browser.driver.execute_script(
+            "return [...document.querySelectorAll('#results a')]"
+            ".map(link => link.pathname)"), f"results for {query}")
+        return [url[1:].replace(".html", ".md") for url in urls]
+    return results
+
+
 @pytest.mark.slow
-def test_search_answers_eight_of_ten_questions(search):
+def test_a_phone_shows_the_content_first(reader):
+    browser, home = reader
+    browser.resize(375)
+    for page in ("", "Docs/reference/admin-api.html", "Docs/reference/configuration.html"):
+        browser.driver.get(home + page)
+        assert browser.driver.find_element("tag name", "h1").location["y"] < 200, page
+        assert browser.driver.execute_script("return document.documentElement.scrollWidth") <= 375
+
+
+@pytest.mark.slow
+def test_tables_fit_a_laptop(reader):
+    browser, home = reader
+    browser.resize(1366)
+    wide = []
+    for page in sorted(ROOT.glob("Docs/**/*.md")):
+        browser.driver.get(f"{home}{page.relative_to(ROOT).with_suffix('.html')}".replace(
+            "README", "index"))
+        wide += browser.driver.execute_script(
+            "return [...document.querySelectorAll('table')]"
+            ".filter(table => table.scrollWidth > table.clientWidth + 1)"
+            ".map(table => `${location.pathname}: ${table.rows[0].innerText}`)")
+    assert wide == []
+
+
+@pytest.mark.slow
+def test_search_answers_ten_of_twelve_questions(search):
     lines = Path(__file__).with_name("questions.tsv").read_text().splitlines()
     missed = {}
     for question, pages in (line.split("\t") for line in lines):
@@ -122,7 +153,7 @@ def test_search_answers_eight_of_ten_questions(search):
         print(question, first)
         if not set(first) & set(pages.split()):
             missed[question] = first
-    assert len(lines) == 10 and len(missed) <= 2, missed
+    assert len(lines) == 12 and len(missed) <= 2, missed
 
 
 @pytest.mark.slow
