@@ -17,6 +17,8 @@ RELEASED = os.environ.get("QUELL_RELEASED_ENGINE")
 FIRST, COUNT = map(
     int, os.environ.get("QUELL_SEEDS", f"{random.randrange(1 << 30)}:40").split(":"))
 SOURCE = (ROOT / "Tests" / "Support" / "engine_cases.mjs").read_text()
+# What this release has added to a message, because it verifies more algorithms.
+ADDED_WORDS = b", or a public key's that the bundle names"
 pytestmark = pytest.mark.skipif(not RELEASED, reason="run `make release-check PARTS=engine`")
 
 
@@ -57,7 +59,8 @@ def test_values(group):
     scripts = engines(response_bytes=524_288)
     for seed in range(FIRST, FIRST + COUNT):
         asked = request({2: f"/{group}-{seed}".encode()})
-        old, new, warm = (body_of(script.call(asked)).splitlines() for script in scripts)
+        old, new, warm = (body_of(script.call(asked)).replace(ADDED_WORDS, b"").splitlines()
+                          for script in scripts)
         assert new == old == warm, f"QUELL_SEEDS={seed}:1"
         assert any(b"Error: " not in line for line in old), "every case throws"
 

@@ -110,7 +110,7 @@ module SendGridActionMailer
   # Sends only the headers in `headers`, and a further message for each of the `personalizations`.
   # The application finds the ID in the response, which is also the only sign of an error.
   class DeliveryMethod < StandIn
-    Response = Struct.new(:status_code, :to_s)
+    Response = Struct.new(:status_code, :id) { def to_s = id }
 
     def deliver!(mail)
       entries = given(mail, :personalizations).to_a.map(&:deep_stringify_keys)

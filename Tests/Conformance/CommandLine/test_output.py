@@ -96,7 +96,8 @@ def test_in_a_pipe(fresh):
     """Tab-separated rows and exit codes are the release's, apart from IDs and times."""
     def session(name, program):
         def run(*words, cwd):
-            done = quell(*words, cwd=cwd, program=program)
+            # An upgrade step: only this release's command can create a transactional stream.
+            done = quell(*words, cwd=cwd, program=None if "--no-essential" in words else program)
             return done.returncode, done.stdout
         for code, text in play(fresh(name=name), run):
             for pattern, word in VARIES:
