@@ -113,5 +113,5 @@ def test_the_library_is_pinned():
     version = re.search(r'static let version = "(.*)"', source)[1]
     assert (WHEEL / f"wasmtime-{version}.dist-info").is_dir()
     for file in ("Runtime/CWasmtime/requirements.txt", "NOTICE", "Docs/internals/design.md",
-                 "Docs/decisions/0041"):
+                 "Tests/Released/README.md"):
         assert version in (ROOT / file).read_text(), file
