@@ -19,17 +19,10 @@ import Wire
 /// An artifact of which the first pieces have arrived.
 struct Upload {
     let head: Artifact
+    /// The tenant of the function or of the deploy key; nil for the operator's upload.
+    let tenant: String?
     var bytes: [UInt8]
     var lastNanos: UInt64
-}
-
-extension Artifact {
-    fileprivate var isTenants: Bool { manifest.spec.name.contains("/") }
-
-    fileprivate func hasSameTenant(as other: Artifact) -> Bool {
-        let tenant: String = String(manifest.spec.name.prefix { $0 != "/" })
-        return isTenants && other.manifest.spec.name.hasPrefix(tenant + "/")
-    }
 }
 
 extension AdminService {
@@ -56,9 +49,13 @@ extension AdminService {
         }
         var bytes: [UInt8] = isPiece ? uploads.removeValue(forKey: digest)?.bytes ?? [] : []
         // Tenants' functions have places of their own, so that they cannot hold up the operator's.
-        let rivals: Int = uploads.values.count { $0.head.isTenants == head.isTenants }
+        let tenant: String? =
+            FunctionName(head.manifest.spec.name).tenant
+            ?? (asker.isForAllTenants ? nil : asker.tenantName)
+        let rivals: Int = uploads.values.count { ($0.tenant == nil) == (tenant == nil) }
         // A tenant may start an upload only while more places are free than it has.
-        let own: Int = offset > 0 ? 0 : uploads.values.count { head.hasSameTenant(as: $0.head) }
+        let own: Int =
+            offset > 0 || tenant == nil ? 0 : uploads.values.count { $0.tenant == tenant }
         guard end == total || own < Limits.uploadsCount - rivals else {
             throw Refused(.unavailable, "Too many uploads are in progress; try again.")
         }
@@ -72,7 +69,8 @@ extension AdminService {
             }
             return .later
         }
-        uploads[digest] = Upload(head: head, bytes: bytes, lastNanos: now().bootNanos)
+        uploads[digest] =
+            Upload(head: head, tenant: tenant, bytes: bytes, lastNanos: now().bootNanos)
         AdminAnswer.object { json in
             json.field("name", head.manifest.spec.name)
             json.field("digest", hexText(digest.bytes))
