@@ -1,16 +1,20 @@
 """`/readyz?for=stop`: a voter stays while the majority needs it."""
 
+import collections
 import contextlib
 import os
 import re
 import signal
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from api import Api
 from cluster import DEADLINE, ROOT, address, background, call, eventually, replaced
+from site_nodes import add_site_key, site_node
 
 PATH = "/readyz?for=stop"
 SPARE = "may stop: the other voters are a majority\n"
@@ -77,12 +81,44 @@ def test_a_sole_voter_does_not_wait(node):
     says(node, "may stop: this is the only voter")
 
 
-def test_the_loop_of_the_manual(fresh):
-    """The loop shows why it waits, and ends only at a yes."""
+def loop_of_the_manual(node):
     text = (ROOT / "Docs" / "operating" / "upgrade.md").read_text()
     (loop,) = re.findall(r"while curl .*for=stop.*", text)
+    return loop.replace("https://127.0.0.1:8101", f"http://{node.admin}")
+
+
+def test_a_rolling_restart_gives_a_site_no_unknown(fresh):
+    cluster = fresh("--site", "--worker-threads", "1", nodes=3)
+    site = site_node(cluster, "e1", add_site_key(cluster, "tokyo", "demo"))
+    decisions, done = collections.Counter(), threading.Event()
+
+    def check():
+        while not done.wait(0.01):
+            decisions[Api(site).decision(address())] += 1
+
+    with ThreadPoolExecutor() as pool:
+        try:
+            eventually(lambda: site.log.read_text().count("connected to an upstream node") >= 2,
+                       "two upstream nodes")
+            checking = pool.submit(check)
+            for voter in cluster.nodes:
+                voter.signal(signal.SIGUSR1)
+                subprocess.run(["sh", "-c", loop_of_the_manual(voter)], check=True,
+                               timeout=DEADLINE)
+                voter.stop()
+                voter.run()
+        finally:
+            done.set()
+            pool.shutdown()
+            site.kill()
+    checking.result()
+    assert set(decisions) == {"allow"}, decisions
+
+
+def test_the_loop_of_the_manual(fresh):
+    """The loop shows why it waits, and ends only at a yes."""
     first, _, third = fresh(nodes=3).nodes
-    loop = loop.replace("https://127.0.0.1:8101", f"http://{first.admin}")
+    loop = loop_of_the_manual(first)
     third.kill()
     first.kill()
     with background(["sh", "-c", loop], stdout=subprocess.PIPE, text=True) as waiting:

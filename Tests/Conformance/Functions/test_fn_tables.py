@@ -127,6 +127,22 @@ def test_a_table_that_was_not_signed_is_refused(site, large):
     assert (site.node.data / "functions" / f"{done['digest']}.qfn").read_bytes() == whole
 
 
+def test_a_tenant_takes_half_of_the_uploads(site, tmp_path):
+    rows = "".join(f"reader{number}@example.net\n" for number in range(42_000))
+    folder = example(tmp_path, "block-list")
+    first, second = new_tenant(site)[0], new_tenant(site)[0]
+
+    def begin(tenant, number):
+        (folder / "lists" / "addresses.csv").write_text(f"{rows}other{number}@example.net\n")
+        done = json.loads(run("publish", folder, "--tenant", tenant, "--json", "--cluster",
+                              site.file))
+        return (site.node.data / "functions" / f"{done['digest']}.qfn").read_bytes()[:PIECE]
+
+    pieces = [begin(tenant, number) for number, tenant in enumerate([first] * 3 + [second])]
+    assert [admin(site, site.node, "POST", "/v1/functions?offset=0", piece,
+                  "application/octet-stream").status for piece in pieces] == [200, 200, 503, 200]
+
+
 def test_values_stay_text(site, tmp_path):
     deploy(site, notes(tmp_path, 'code;note\nA1;"<b>Tom & Zoë</b>; ""hi"""\n'))
     assert call(site.node.http, "GET", "/f/notes/A1").text == (

@@ -289,15 +289,28 @@ def test_memory_is_bounded(pair, server):
     image = b"Content-Type: image/png\r\nContent-Transfer-Encoding: base64\r\n\r\n"
     assert "larger than 48 MiB" in server.send(image + b"A" * (48 << 20), address()).decision
     with contextlib.ExitStack() as stack:
-        for _ in range(2):
+        for sender in ("<>", "<news@shop.example>"):
             # Without flags, the milter confirms each chunk.
             slow = stack.enter_context(MailServer(port_of(pair.node), flags=0))
-            for said in (packet(b"M", "<>"), *[packet(b"B", raw=b"A" * 1_000_000)] * 31):
+            for said in (packet(b"M", sender), *[packet(b"B", raw=b"A" * 1_000_000)] * 31):
                 slow.tell(said, 0)
         assert "too many large" in server.send(image + b"A" * (8 << 20), address()).decision
         assert server.send(HELLO, address()).decision == "accept"
     eventually(lambda: server.send(image + b"A" * (8 << 20), address()).decision == "accept",
                "the memory is free")
+
+
+def test_one_senders_domain_takes_half_of_the_memory(pair, server):
+    large = b"Content-Type: image/png\r\nContent-Transfer-Encoding: base64\r\n\r\n"
+    large += b"A" * (8 << 20)
+    with MailServer(port_of(pair.node), flags=0) as slow:
+        for said in (packet(b"M", "<cron@EXAMPLE.com>"),
+                     *[packet(b"B", raw=b"A" * 1_000_000)] * 31):
+            slow.tell(said, 0)
+        assert "too many large" in server.send(large, address()).decision
+        with MailServer(port_of(pair.node)) as other:
+            listed = b"List-Id: Offers\r\n" + large
+            assert other.send(listed, address(), sender="a@shop.example").decision == "accept"
 
 
 def test_a_frequency_cap_counts_a_retry_once(fresh):

@@ -1,6 +1,7 @@
 """One tenant's load leaves places for writes, and connections, to the other tenants."""
 
 import contextlib
+import json
 import os
 import select
 import signal
@@ -14,6 +15,7 @@ from busy_webhook import BusyWebhook
 from certificates import Authority
 from cluster import DEADLINE, Cluster, Dialed, address, call, eventually, outlast, split
 from fn import deploy_shipped
+from rekeying import verb
 from rules import new_tenant
 from scripts import needs_engine
 from site_nodes import (
@@ -158,6 +160,46 @@ def test_requests_count_before_the_listener_is_half_full(three, stack):
         calls += [post(stack, node, PATH, unsubscribes(1), three.bearer) for _ in range(20)]
         select.select([link.sock for link in calls], [], [], DEADLINE)
     assert any(b"requests of this tenant" in link.getresponse().read() for link in calls)
+
+
+def test_resp_commands_that_wait_take_a_quarter_of_the_connections(three, stack):
+    node = with_90_connections(three)
+
+    def session(key):
+        link = stack.enter_context(dial.connect(*split(node.resp), DEADLINE))
+        link.sendall(f"AUTH {key}\r\n".encode())
+        assert link.recv(64) == b"+OK\r\n"
+        return link
+    links = [*(session(three.key) for _ in range(60)), session(new_tenant(three)[1])]
+    with stopped(*three.nodes[1:]):
+        with stopped(node):
+            for link in links:
+                link.sendall(f"SADD marketing:news {address()}\r\n".encode())
+        select.select(links, [], [], DEADLINE)
+    refused = [b"commands of this tenant" in link.recv(512) for link in links]
+    assert refused.count(True) == 60 - 23 and not refused[-1]
+    links[0].sendall(f"SADD marketing:news {address()}\r\n".encode())
+    assert b"LIMITED" not in links[0].recv(512)
+
+
+def test_one_key_takes_half_of_the_changes_that_wait(three, stack):
+    node = three.node
+    node.kill()
+    node.run()
+    other = verb(node, "admin-key", "add", "second",
+                 "--recovery-key", three.dir / "keys" / "recovery.key")
+
+    def change(key):
+        link = Dialed(*split(node.admin), timeout=DEADLINE)
+        stack.callback(link.close)
+        link.request("POST", "/v1/streams", json.dumps({"tenant": three.tenant, "name": "more"}),
+                     {"Authorization": f"Bearer {key}", "Content-Type": "application/json"})
+        return link
+    with stopped(*three.nodes[1:]):
+        with stopped(node):
+            links = [*(change(three.admin_key) for _ in range(300)), change(other)]
+        refused = [b"Other changes" in link.getresponse().read() for link in links]
+    assert refused.count(True) == 300 - 256 and not refused[-1]
 
 
 @pytest.mark.parametrize("listener", ["http", "resp"])
