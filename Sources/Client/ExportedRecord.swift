@@ -27,12 +27,6 @@ public struct ExportedRecord: Sendable {
     /// Of an exception that is in effect: the suppression that it overrides.
     public let overrides: (stream: String?, reason: String?)?
 
-    /// Whether this is an exception to a record with the other's stream and reason.
-    public func wouldOverride(_ other: ExportedRecord) -> Bool {
-        guard let overrides, other.topic == "*" else { return false }
-        return overrides.stream == other.stream && overrides.reason == other.reason
-    }
-
     /// Nil for a line that is no record.
     public init?(line: [UInt8]) {
         let json: JSONValue
