@@ -301,7 +301,7 @@ extension WantedItem {
         let wasEssential: Bool = old?.settings[SettingGroup.essentialRoute]?.isEmpty == false
         guard isEssential ?? wasEssential else { return false }
         let known: Set<String> = Set((old?.children ?? []).filter { !$0.isDeleted }.map(\.name))
-        guard wasEssential || known.isEmpty else {
+        guard wasEssential || known.isEmpty || old?.streamClass != "transactional" else {
             throw source.fault("stream \(name): \(Refused.streamWithTopics.detail)")
         }
         guard let topic = children.first(where: { !known.contains($0.name) }) else { return false }
