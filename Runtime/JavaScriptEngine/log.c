@@ -34,8 +34,8 @@ NATIVE(write_log) {
     if (!call.may_log) return JS_UNDEFINED;
     TEXT text = text_of(context, arguments[1]);
     if (!text.bytes) return JS_EXCEPTION;
-    /* The host reads only memory that an instance starts with. */
-    static char line[LINE_BYTES];
+    /* The host reads only memory that an instance starts with, such as the stack. */
+    char line[LINE_BYTES];
     size_t length = text.length;
     if (length > sizeof line) {
         for (length = sizeof line; (text.bytes[length] & 0xc0) == 0x80;) length--;

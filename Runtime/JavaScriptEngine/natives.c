@@ -20,19 +20,29 @@ static const char zone_places[] = {
 #embed "zones2"
     , 0};
 
+/* Not a table of all bytes, which would take 1 KiB of every script's memory. */
+static const char *entity_for(uint8_t byte) {
+    switch (byte) {
+    case '&': return "&amp;";
+    case '<': return "&lt;";
+    case '>': return "&gt;";
+    case '"': return "&quot;";
+    case '\'': return "&#39;";
+    default: return NULL;
+    }
+}
+
 /* escapeHTML(text). A regular expression would spend a call's whole deadline on one image. */
 static NATIVE(escape_html) {
-    static const char *const entities[256] = {
-        ['&'] = "&amp;", ['<'] = "&lt;", ['>'] = "&gt;", ['"'] = "&quot;", ['\''] = "&#39;"};
     size_t length, added = 0;
     const uint8_t *text = (const uint8_t *)JS_ToCStringLen(context, &length, arguments[0]);
     if (!text) return JS_EXCEPTION;
     for (size_t at = 0; at < length; at++) {
-        if (entities[text[at]]) added += strlen(entities[text[at]]) - 1;
+        if (entity_for(text[at])) added += strlen(entity_for(text[at])) - 1;
     }
     char *escaped = added ? js_malloc(context, length + added + 1) : NULL, *end = escaped;
     for (size_t at = 0; escaped && at < length; at++) {
-        if (entities[text[at]]) end = stpcpy(end, entities[text[at]]);
+        if (entity_for(text[at])) end = stpcpy(end, entity_for(text[at]));
         else *end++ = text[at];
     }
     JS_FreeCString(context, (const char *)text);
