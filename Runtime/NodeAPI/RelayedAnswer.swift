@@ -5,7 +5,7 @@ package import Wire
 /// The status and body of a response.
 package struct RelayedAnswer: Sendable {
     private let status: HTTPStatus
-    private let body: [UInt8]
+    private let body: ArraySlice<UInt8>
     private let isNDJSON: Bool
 
     /// Takes an answer apart that was written for no connection.
@@ -16,7 +16,7 @@ package struct RelayedAnswer: Sendable {
         status = HTTPStatus(code: code) ?? .internalError
         let end = Array("\r\n\r\n".utf8)
         let start = bytes.indices.first { bytes[$0...].starts(with: end) }
-        body = Array(bytes[((start ?? bytes.count - end.count) + end.count)...])
+        body = bytes[((start ?? bytes.count - end.count) + end.count)...]
         let type: [UInt8] = Array("Content-Type: application/x-ndjson".utf8)
         isNDJSON = (0..<(start ?? 0)).contains { bytes[$0...].starts(with: type) }
     }

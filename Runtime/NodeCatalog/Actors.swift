@@ -25,7 +25,24 @@ package enum ActorName {
 extension Dot {
     /// The write ID, as the history and the audit log show it.
     package var historyID: String {
-        "\(hexText(origin.node.raw))-\(hexText(origin.epoch.raw))-\(sequence)"
+        // A tenant's export has one for each event, so its parts do not become strings first.
+        var text: [UInt8] = []
+        text.append(atMost: 54) { out in
+            out.put(idPart: origin.node.raw)
+            out.put(idPart: origin.epoch.raw)
+            out.put(digitsOf: UInt64(sequence))
+        }
+        return String(decoding: text, as: UTF8.self)
+    }
+}
+
+extension ByteWriter {
+    /// Writes a number as `hexText` does, and a hyphen.
+    fileprivate mutating func put(idPart number: some FixedWidthInteger & UnsignedInteger) {
+        for shift in stride(from: number.bitWidth - 4, through: 0, by: -4) {
+            put(byte: hexDigit(UInt8(truncatingIfNeeded: number >> shift) & 15))
+        }
+        put("-")
     }
 }
 

@@ -95,13 +95,13 @@ package struct HistoryRoute {
         proves: Bool
     ) throws -> (inout JSONWriter) -> Void {
         var missing = MissingHistory()
-        let now: Instant = worker.now()
-        let own: RecipientRecords = try records ?? worker.view.records(of: subject.person, now: now)
-        var (all, fromMillis) = try happenings(of: subject.person, own, subject.rule, &missing)
+        let own: RecipientRecords =
+            try records ?? worker.view.records(of: subject.person, now: worker.now())
+        var (all, fromMillis) = try happenings(own, subject.rule, tenant, &missing)
         var stored: [KeyedMark] = own.records
         if let domain = subject.addressDomain {
-            let rules: RecipientRecords = try worker.view.records(of: domain.person, now: now)
-            all += try happenings(of: domain.person, rules, domain, &missing).0
+            let rules = try worker.view.records(of: domain.person, now: worker.now())
+            all += try happenings(rules, domain, tenant, &missing).0
             stored += rules.records
         }
         all.sort { ($0.millis, $0.dot, $0.key) < ($1.millis, $1.dot, $1.key) }
@@ -116,7 +116,10 @@ package struct HistoryRoute {
         var expiredMillis: UInt64 = 0
         for record in stored {
             let rule: Retention? = tenant.settings.retention[record.key.reason.answered]
-            expiredMillis = max(expiredMillis, rule?.horizon(nowMillis: now.wallMillis) ?? 0)
+            expiredMillis = max(
+                expiredMillis,
+                rule?.horizon(nowMillis: worker.now().wallMillis) ?? 0
+            )
         }
         return { [all, fromMillis, expiredMillis, missing] json in
             json.key("history")
@@ -148,12 +151,12 @@ package struct HistoryRoute {
     }
 
     private func happenings(
-        of person: Person,
         _ known: RecipientRecords,
         _ domain: RuleDomain?,
+        _ tenant: KnownTenant,
         _ missing: inout MissingHistory
     ) throws -> ([Happening], fromMillis: UInt64?) {
-        let seconds = worker.now().wallMillis / 1_000
+        let (person, seconds): (Person, UInt64) = (known.person, known.nowSeconds)
         var (past, fromMillis) = try worker.view.past(of: person)
         var marks: [(key: MarkKey, mark: Mark)] = []
         for record in known.records {
@@ -200,9 +203,10 @@ package struct HistoryRoute {
             line.proof = proof
             all.append(line)
         }
-        let ring: TokenKeyRing? = worker.catalog.tenant(person.tenant)?.ring
+        let ring: TokenKeyRing = tenant.ring
         proofs.sort { $0.millis < $1.millis }
-        for (at, one) in all.enumerated() {
+        for at in all.indices {
+            let one: Happening = all[at]
             all[at].actor = try actor(of: one)
             all[at].domain = domain
             guard let write = one.suppression else { continue }
@@ -227,7 +231,7 @@ package struct HistoryRoute {
                     $0.suppression?.time.raw == feedback.time.raw &+ 1
                         && ($0.key == key || $0.key == key.probation)
                 }
-                let bytes: [UInt8]? = try? ring?.openRef(feedback.sealed, of: key.feedbackKey)
+                let bytes: [UInt8]? = try? ring.openRef(feedback.sealed, of: key.feedbackKey)
                 if let at, let bytes { all[at].bounceStatus = BounceStatus(stored: bytes) }
                 continue
             }

@@ -47,14 +47,17 @@ private final class TenantExportJob: StateJob {
     }
 
     override func read(_ tenant: KnownTenant, on worker: WorkerContext) throws -> Bool {
+        // Each new buffer of this size costs its page faults, so a full page gets only one.
+        if !lines.isEmpty { lines.reserveCapacity(Limits.historiesPageBytes / 8 * 9) }
         var people: [Person] = []
         let limit: Int = Limits.historiesPerTurnCount
         try worker.view.forEachMark(of: tenant.id, after: last, limit: limit) { key, _ in
             if people.last != key.person { people.append(key.person) }
         }
         guard !people.isEmpty else { return finish(next: nil, tenant, on: worker) }
+        let (now, pepper): (Instant, UInt64) = (worker.now(), tenant.digester.fingerprint)
         for person in people {
-            try append(person, tenant, on: worker)
+            try append(worker.view.records(of: person, now: now), tenant, pepper, on: worker)
             let end: Scope = Scope(stream: StreamID(raw: .max), topic: TopicID(raw: .max))
             last = MarkKey(person: person, scope: end, reason: Reason(raw: .max))
             if lines.count >= Limits.historiesPageBytes {
@@ -64,38 +67,39 @@ private final class TenantExportJob: StateJob {
         return false
     }
 
-    private func append(_ person: Person, _ tenant: KnownTenant, on worker: WorkerContext) throws {
-        let seconds: UInt64 = worker.now().wallMillis / 1_000
-        let pepper: UInt64 = tenant.digester.fingerprint
-        let known: RecipientRecords = try worker.view.records(of: person, now: worker.now())
-        var records: [(row: ExportRow, mark: Mark?)] = []
+    private func append(
+        _ known: RecipientRecords,
+        _ tenant: KnownTenant,
+        _ pepper: UInt64,
+        on worker: WorkerContext
+    ) throws {
+        var taken: [UInt8] = []
+        swap(&taken, &lines)
+        var json: JSONWriter = JSONWriter(appendingTo: consume taken)
+        json.beginObject()
+        json.key("recipient")
+        json.hex(high: known.person.recipient.high, low: known.person.recipient.low)
+        json.key("records")
+        json.beginArray()
         for record in known.records {
             let (key, mark): (MarkKey, Mark?) = (record.key, record.mark)
             guard Inclusions(exceptions: true).exports(key, mark) else { continue }
+            let seconds: UInt64 = known.nowSeconds
             let row = try worker.row(key, mark, tenant, pepper: pepper, atSeconds: seconds)
-            records.append((row, mark))
+            json.exported(row, mark, atSeconds: seconds)
         }
-        let subject: RecordSubject = RecordSubject(person: person, domain: nil)
-        let history: (inout JSONWriter) -> Void = try HistoryRoute(worker: worker)
-            .history(of: subject, records: known, tenant, proves: true)
-        lines.appendJSON { json in
-            json.beginObject()
-            json.key("recipient")
-            json.hex(high: person.recipient.high, low: person.recipient.low)
-            json.key("records")
-            json.beginArray()
-            for (row, mark) in records { json.exported(row, mark, atSeconds: seconds) }
-            json.endArray()
-            history(&json)
-            json.endObject()
-        }
+        json.endArray()
+        let subject: RecordSubject = RecordSubject(person: known.person, domain: nil)
+        try HistoryRoute(worker: worker)
+            .history(of: subject, records: known, tenant, proves: true)(&json)
+        json.endObject()
+        lines = json.finish()
         lines.append(0x0A)
     }
 
     private func finish(next: Recipient?, _ tenant: KnownTenant, on worker: WorkerContext) -> Bool {
         let cursor: String? = next.map { hexText($0.high) + hexText($0.low) }
-        var end: [UInt8] = []
-        end.appendJSON { json in
+        lines.appendJSON { json in
             json.beginObject()
             json.field("next", cursor)
             json.field("freshness", freshness.rawValue)
@@ -103,10 +107,10 @@ private final class TenantExportJob: StateJob {
             json.field("node", worker.config.name)
             json.endObject()
         }
-        let page: [UInt8] = lines + end + [0x0A]
+        lines.append(0x0A)
         worker.respond(to: caller) { answer in
             answer.start(.ok)
-            answer.send("application/x-ndjson", page.span)
+            answer.send("application/x-ndjson", taking: &self.lines)
         }
         return true
     }

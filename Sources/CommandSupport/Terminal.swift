@@ -67,7 +67,9 @@ package enum Terminal {
 
     /// The same for whole lines of UTF-8.
     package static func escaped(lines: [UInt8]) -> [UInt8] {
-        guard lines.contains(where: mayBeginControl) else { return lines }
+        // Without an early exit, the compiler tests 16 bytes at a time.
+        let found: UInt8 = lines.reduce(0) { $0 | (mayBeginControl($1) ? 1 : 0) }
+        guard found != 0 else { return lines }
         return Array(escaped(String(decoding: lines, as: UTF8.self)).utf8)
     }
 

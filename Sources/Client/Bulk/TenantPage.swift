@@ -20,14 +20,15 @@ extension QuellClient {
         var query: [(StaticString, String)] = [("tenant", tenant)]
         if let after { query.append(("after", after)) }
         let request: Request = Request(.get, "/v1/tenants/export", query: query)
-        let answer: Answer = try exchange(request)
+        var answer: Answer = try exchange(request)
         guard answer.status == 200 else { throw refusal(answer, of: request) }
         let start: Int = answer.body.dropLast().lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
         guard let end = try? JSONValue(parsing: Array(answer.body[start...])),
             let next = end["next"]
         else { throw unexpected("next") }
+        answer.body.removeSubrange(start...)
         return TenantPage(
-            lines: Array(answer.body[..<start]),
+            lines: answer.body,
             next: next.string,
             isRestored: end["freshness"]?.string == "restored",
             isErased: end["erased"]?.bool == true
