@@ -17,11 +17,13 @@ PATIENCE_SECONDS = 1_800
 PLACE = ["--stream", "marketing", "--topic", "news"]
 
 
-def command(session: Session, node: Node, *words: object) -> Usage:
+def command(session: Session, node: Node, *words: object, key: str = "") -> Usage:
     """Runs a command; its seconds include the node's, until the node is at rest."""
+    env = {"TMPDIR": str(session.dir), "QUELL_URL": f"http://{node.http}",
+           "QUELL_API_KEY": key or node.cluster.api_key, "QUELL_ADMIN_URL": f"http://{node.admin}",
+           "QUELL_ADMIN_KEY": node.cluster.admin_key}
     before = processor_seconds(node.pid)
-    used = measured([*words, "--cluster", node.cluster.file], session.dir / "output", session.dir,
-                    PATIENCE_SECONDS)
+    used = measured(list(words), session.dir / "output", env, PATIENCE_SECONDS)
     settle(node, PATIENCE_SECONDS)
     return used._replace(seconds=used.seconds + processor_seconds(node.pid) - before)
 
@@ -96,9 +98,10 @@ def cost_rows(session: Session, node: Node, count: int) -> list[Row]:
                       export("export", "--addresses", listed, header=1)),
             ratio_row(session, "`tenant export` | `export`", count, export("export"),
                       export("tenant", "export", "demo"))]
-    command(session, node, "addresses", "on")
-    command(session, node, "addresses", "fill", listed)
-    exported(session, node, count, "export", "--include", "addresses")
+    command(session, node, "addresses", "on", "--tenant", "demo")
+    key = node.cluster.add_key("addresses", "export", "import")
+    command(session, node, "addresses", "fill", listed, key=key)
+    command(session, node, "export", "--include", "addresses", key=key)
     (session.dir / "output").rename(saved)
     return [*rows, ratio_row(session, "`import` of an export | of a list", count,
                              lambda: imported(listed, *PLACE), lambda: imported(saved))]

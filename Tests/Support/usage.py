@@ -27,13 +27,13 @@ class Usage(NamedTuple):
     said: str
 
 
-def measured(words: list[object], output: Path, temporary: Path,
+def measured(words: list[object], output: Path, env: dict[str, str],
              seconds: float = cluster.DEADLINE) -> Usage:
     """Runs a command, which must succeed, with its standard output in a file."""
     done = subprocess.run(
         [sys.executable, "-IS", "-c", LAUNCHER, output, cluster.BINARY, *map(str, words)],
-        env={"TMPDIR": str(temporary)}, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-        timeout=seconds, check=False)
+        env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds,
+        check=False)
     assert done.returncode == 0, done.stderr[-2_000:]
     cpu, peak = done.stdout.split()
     return Usage(float(cpu), int(peak), done.stderr)

@@ -30,14 +30,14 @@ def suppress(one: Cluster, numbers: range) -> None:
 def test_results_and_memory(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     one, listed, output = fresh(), tmp_path / "list.csv", tmp_path / "output"
     joined = ["--addresses", listed, "--cluster", one.file]
-    peaks = []
+    env, peaks = {"TMPDIR": str(tmp_path)}, []
     for start, end in ((0, 22_000), (22_000, 66_000)):
         suppress(one, range(start, end))
         # The list lacks recipient 0, has 100 subscribers, and ends with a repeat and a respelling.
         named = [person(number) for number in range(1, end)]
         people = [*named, *map(person, range(end, end + 100)), named[0], named[1].upper()]
         listed.write_text("\n".join(["email", *people]))
-        used = measured(["export", *joined], output, tmp_path)
+        used = measured(["export", *joined], output, env)
         assert f"{end} rows written; {end - 1} of {end} suppressed recipients matched" in used.said
         with output.open() as file:
             assert [(row["email"], row["ref"]) for row in csv.DictReader(file)] == [
@@ -47,10 +47,10 @@ def test_results_and_memory(fresh: Callable[..., Cluster], tmp_path: Path) -> No
     assert peaks[1] - peaks[0] < 10_000_000, peaks
 
     expected = output.read_bytes()
-    used = measured(["export", *joined], output, tmp_path / "missing")
+    used = measured(["export", *joined], output, {"TMPDIR": str(tmp_path / "missing")})
     assert "set TMPDIR" in used.said and output.read_bytes() == expected
 
-    used = measured(["tenant", "export", "demo", *joined], output, tmp_path)
+    used = measured(["tenant", "export", "demo", *joined], output, env)
     assert "exported 66000 recipients; 65999 found" in used.said
     assert "does not name 1 suppressed recipient" in used.said
     with output.open() as file:
