@@ -209,7 +209,7 @@ extension Meanings {
         ShadowComparison
           calls: The number of compared calls on all nodes. For a rule, it counts messages.
           acting_calls: In how many of them either version suppressed, denied, postponed or capped.
-          active_5xx: How many of them got a 5xx from the active version.
+          active_5xx: The number of compared calls that got a 5xx from the active version.
           skipped: The number of calls that were not compared, because the node was busy or the
             shadow's circuit breaker was open.
           active_failed: The number of calls that were not compared, because the active version
