@@ -12,7 +12,9 @@ import subprocess
 
 import pytest
 
+import generated
 from api import Api
+from api_pages import ApiPage, operations
 from cluster import DEADLINE, ROOT, Cluster, address, call, eventually, quell
 
 TOOLS = ROOT / ".build" / "tools"
@@ -21,6 +23,8 @@ SEED = os.environ.get("QUELL_SEED", "1")
 # The node decides within milliseconds; a thousand examples of each operation take their time.
 SECONDS = DEADLINE + 6 * int(EXAMPLES)
 LISTENERS = ["public", "admin"]
+# GET routes that need a running backup, a deployed function or a key of another kind.
+UNASKED = {"/v1/backup/pieces", "/v1/changes/function", "/v1/changes/all", "/v1/functions/logs"}
 
 
 @pytest.fixture(scope="module")
@@ -83,19 +87,12 @@ def test_is_openapi(described, listener, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def reference():
-    """The text of the two pages that describe the routes."""
-    return "".join(
-        (ROOT / "Docs" / "reference" / name).read_text() for name in ("http.md", "admin-api.md"))
-
-
-@pytest.mark.parametrize("listener", LISTENERS)
-def test_reference_has_every_route(described, listener):
-    """The reference names each path that the node serves."""
-    page = reference()
-    for path in description(described, listener)["paths"]:
-        name = re.sub(r"\{(\w+)\}", lambda part: part[1].upper(), path).replace("/PATH", "/...")
-        assert name in page, f"neither http.md nor admin-api.md names {name}"
+def test_api_pages_are_up_to_date(described):
+    """The manual's two API pages list the routes and fields that the listeners describe."""
+    public = ApiPage(description(described, "public"))
+    generated.check(ROOT / "Docs" / "reference" / "http.md", "routes", public.text())
+    admin = ApiPage(description(described, "admin"), public)
+    generated.check(ROOT / "Docs" / "reference" / "admin-api.md", "routes", admin.text())
 
 
 def members(schema):
@@ -106,20 +103,6 @@ def members(schema):
         yield from schema.get("properties", {})
         for part in schema.values():
             yield from members(part)
-
-
-@pytest.mark.parametrize("listener", LISTENERS)
-def test_reference_has_every_field(described, listener):
-    """The page names each member and each parameter that the description has."""
-    page = reference()
-    said = set(re.findall(r"[\w-]+", " ".join(re.findall(r"(?s)```.*?```|`[^`]+`", page))))
-    missing = set()
-    for path, item in resolved_paths(described, listener).items():
-        for method, operation in item.items():
-            if method != "parameters":
-                names = {one["name"] for one in operation.get("parameters", [])}
-                missing |= {(path, name) for name in {*names, *members(operation)} - said}
-    assert not missing, "neither in http.md nor in admin-api.md"
 
 
 @pytest.mark.parametrize("listener", LISTENERS)
@@ -137,27 +120,52 @@ def test_schemas_have_names_and_operations_tags(described, listener):
     assert {"Problem", "CheckResult", "SuppressionRecord"} <= schemas.keys()
 
 
-def test_fields_that_senders_can_misread_are_described(described):
+@pytest.mark.parametrize("listener", LISTENERS)
+def test_every_field_has_a_description(described, listener):
     """A generated client shows these sentences, and its users may read nothing else."""
-    check = "decision not_before reason rule_reason topic message attributes staleness_ms "
-    wanted = {
-        ("/v1/check", "post"): check + "preview",
-        ("/v1/prepare", "post"): check + "headers url return_path class also refs",
-        ("/v1/suppressions", "post"): "reason stream until occurred_at durability",
-        ("/v1/consents", "post"): "observed evidence stopped_by",
-        ("/v1/preferences", "put"): "version lift stopped_by"}
+    text = description(described, listener)
+    fields = {f"{name}.{field}": one for name, schema in text["components"]["schemas"].items()
+              for field, one in schema.get("properties", {}).items()}
+    for _, path, operation in operations(text):
+        for one in text["paths"][path].get("parameters", []) + operation.get("parameters", []):
+            fields[f"{operation['operationId']}?{one['name']}"] = one
+    missing = [name for name, one in fields.items() if not one.get("description", "").endswith(".")]
+    assert fields and not missing, "add them to Runtime/NodeAPI/Description/Meanings"
 
-    def explained(part):
-        if isinstance(part, list):
-            part = dict(enumerate(part))
-        if isinstance(part, dict):
-            yield from (name for name, one in part.get("properties", {}).items()
-                        if "description" in one)
-            for one in part.values():
-                yield from explained(one)
-    paths = resolved_paths(described, "public")
-    for (path, method), names in wanted.items():
-        assert set(names.split()) - set(explained(paths[path][method])) == set(), path
+
+def test_every_meaning_is_used(described):
+    """A meaning whose field or schema was renamed or removed would stay unnoticed."""
+    texts = json.dumps([description(described, listener) for listener in LISTENERS])
+    meanings = [
+        " ".join(meaning.split())
+        for file in (ROOT / "Runtime" / "NodeAPI" / "Description" / "Meanings").glob("?*Meanings.*")
+        for meaning in re.findall(r"(?m)^ {10}\S[^:]*: (.*(?:\n {12}.*)*)", file.read_text())]
+    assert meanings and not [one for one in meanings if json.dumps(one) not in texts]
+
+
+def test_checks_read_no_other_fields(described):
+    """Checks ignore unknown names. Other routes refuse or report what their description lacks."""
+    source = (ROOT / "Runtime" / "WorkerCore" / "Checks" / "CheckQuestion.swift").read_text()
+    read = set(re.findall(r'(?:isNamed|name\.equals)\("(\w+)"\)', source))
+    schemas = description(described, "public")["components"]["schemas"]
+    assert read - {"tag_links"} == set(schemas["CheckRequest"]["properties"])
+    # Prepare refuses `preview`, and reads `refs` itself.
+    assert read - {"preview"} == set(schemas["PrepareRequest"]["properties"]) - {"refs"}
+
+
+def test_routes_write_no_other_fields(described):
+    """This also finds the fields that only a rare state produces, but knows only their names."""
+    known = set(members([description(described, listener) for listener in LISTENERS]))
+    writes = re.compile(
+        r'\b(?:field|key|moment|sortedNames|strings|texts|objects)\(\s*"([a-z]\w*)"')
+    written = {
+        (name, file.name) for module in ("AdminAPI", "ChangeFeed", "Imports", "NodeAPI", "Records",
+                                         "Serving", "WorkerCore")
+        for file in (ROOT / "Runtime" / module).rglob("*.swift")
+        # These write into a signed statement or a stored value, which a response has as a whole.
+        if file.name not in ("Receipt.swift", "ReportRoute.swift", "ImportUndoJob.swift")
+        for name in writes.findall(file.read_text())}
+    assert len(written) > 300 and not {one for one in written if one[0] not in known}
 
 
 def unsaid(value, schema, place):
@@ -182,38 +190,42 @@ def test_answers_have_no_other_members(fresh):
     made = quell("key", "add", "pipeline", "--scopes", "deploy", "--functions", "greet",
                  "--cluster", cluster.file)
     assert made.returncode == 0, made
+    assert quell("addresses", "on", "--cluster", cluster.file).returncode == 0
+    reading = cluster.add_key("check,suppress,consent,import,export,link,changes,addresses")
     api.suppress(reader)
     assert api.consent(reader, api.ids(reader)).status == 200
     eventually(lambda: "consents" in api.marks(reader)[0], "the consent beside its mark")
     asked = {
         "public": [
-            ("get", "/v1/check", f"?stream=marketing&address={reader}", None),
-            ("get", "/v1/suppressions", f"?address={reader}", None),
             ("post", "/v1/suppressions", "", {"address": reader, "stream": "transactional",
                                               "reason": "pause"}),
             ("post", "/v1/links", "", {**scope, "addresses": [reader]}),
             ("post", "/v1/prepare", "?signed", {**scope, "addresses": [reader, "nobody"]}),
             ("post", "/v1/import", "?stream=marketing&identify=1", [reader, "nobody", ""])],
-        "admin": [
-            ("get", f"/v1/{name}", "", None) for name in (
-                "status", "members", "voters", "upgrade", "repair", "functions", "deployers",
-                "tenants", "recovery", "admin-keys", "cluster-keys", "recovery-keys",
-                "link-secrets")]
-        + [("get", f"/v1/{name}", "?tenant=demo", None) for name in (
-            "streams", "topics", "keys", "link-keys", "secrets")]
-        + [("post", "/v1/repair", "", {"deep": True})]}
+        "admin": [("post", "/v1/repair", "", {"deep": True})]}
+    values = {"tenant": "demo", "stream": "marketing", "address": reader, "name": "webhook"}
+    for listener, questions in asked.items():
+        for method, path, operation in operations(description(cluster, listener)):
+            names = [one["name"] for one in operation.get("parameters", [])
+                     if one.get("required") or one["name"] == "address"]
+            is_asked = path not in UNASKED and (listener, path) != ("admin", "/v1/recipients")
+            if method == "GET" and path.startswith("/v1/") and is_asked:
+                query = "?" + "&".join(f"{name}={values[name]}" for name in names)
+                questions.append(("get", path, query, None))
     missing = set()
     for listener, questions in asked.items():
-        door = Api(cluster.node, None if listener == "public" else cluster.admin_key)
+        key = reading if listener == "public" else cluster.admin_key
         paths = resolved_paths(cluster, listener)
         for method, path, query, body in questions:
             answer = call(
                 port(cluster, listener), method.upper(), path + query,
                 None if body is None else json.dumps(body),
-                {"Authorization": f"Bearer {door.key}", "Content-Type": "application/json"})
+                {"Authorization": f"Bearer {key}", "Content-Type": "application/json"})
             assert answer.status == 200, (path, answer)
             content = paths[path][method]["responses"]["200"]["content"]
-            missing |= unsaid(answer.json(), content["application/json"]["schema"], path)
+            schema = content[answer.media_type]["schema"]
+            for line in answer.text.splitlines():
+                missing |= unsaid(json.loads(line), schema.get("x-line", schema), path)
     assert not missing, "not in the description"
 
 

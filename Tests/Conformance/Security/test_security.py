@@ -1,13 +1,11 @@
-"""The permissions table in Docs/concepts/security-model.md matches what the node enforces.
+"""The node enforces the credential that the manual names for each route and command.
 
-The page's table is made from the running node: routes from what both listeners say of themselves,
-RESP commands by asking each with every kind of key. `QUELL_REWRITE=1` writes it anew; review the
-difference. Then each route and command is asked without a key, with one that lacks the scope, and
-with another tenant's. The last tests list everything that each kind of key can reach.
+The routes' credentials come from the listeners' OpenAPI descriptions, as the API's pages do. Each
+route and command is asked without a key, with one that lacks the scope, and with another tenant's.
+The last tests list everything that each kind of key can reach.
 """
 
 import json
-import os
 import re
 import shutil
 import socket
@@ -18,15 +16,11 @@ import pytest
 
 from api import Api, problem, takes_tenant
 from backups import ROOT_KEY, backed_up, restored
-from cluster import DEADLINE, ROOT, Cluster, address, call, eventually, quell
+from cluster import DEADLINE, Cluster, address, call, eventually, quell
 from dark import admin, alive
 from rekeying import verb
 from statements import said
 
-PAGE = ROOT / "Docs" / "concepts" / "security-model.md"
-MARKS = (
-    "<!-- table: QUELL_REWRITE=1 pytest Tests/Conformance/Security/test_security.py -->\n",
-    "<!-- end -->")
 SCOPES = ["check", "suppress", "consent", "import", "export", "link", "changes", "view", "support",
           "webhook", "resubscribe", "addresses", "history"]
 SET = "marketing:news"
@@ -37,19 +31,6 @@ COMMANDS = {
     "SREM": f"{SET} a@b.org", "PING": "", "ECHO": "a", "CLIENT": "ID", "COMMAND": "COUNT",
     "XREAD": "STREAMS changes $", "XRANGE": "changes - +",
     "INFO": "", "SELECT": "0", "MULTI": "", "EXEC": "", "DISCARD": "", "UNWATCH": ""}
-# From the widest door to the closed one.
-ORDER = ["anybody who", "anybody", "whoever", "any API key", "an API key", "an admin key", "nobody",
-         "also"]
-# How the page words the values of `x-access` that would be unclear in its table.
-WORDING = {
-    "anybody who reaches the port": "none",
-    "anybody; where the function may stage suppressions, an API key of scope `suppress` or "
-    "`webhook`":
-        "none, or an API key of scope `suppress` or `webhook` if the function can suppress",
-    "whoever has the link": "the unsubscribe link",
-    "an admin key or that one, with what a trusted deployer has signed":
-        "an admin key or a `deploy` key, and an artifact signed by a trusted deployer key",
-    "nobody": "always refused"}
 # What `reached` returned for each kind of API key on a node of release 0.5.0.
 RELEASED = Path(__file__).with_name("permissions-0.5.0.json")
 REFUSED = ("-NOAUTH", "-NOPERM", "-WRONGPASS")
@@ -104,49 +85,18 @@ def tenants(tmp_path_factory):
 
 
 def who_may(tenants, command):
-    """Whom a RESP command is not refused to, in the words of the routes."""
+    """The credential or the scope that a RESP command needs."""
     line = f"{command} {COMMANDS[command]}".strip()
     def is_served(key):
         filled = line.format(key=key or tenants.by_scope["link"])
         return not tenants.resp(filled, key).startswith(REFUSED)
     if is_served(None):
-        return "anybody who reaches the port"
+        return "none"
     served = [scope for scope, key in tenants.by_scope.items() if is_served(key)]
     if served == SCOPES:
         return "any API key"
     assert len(served) < 2, f"{command} is served to {served}: give that a row of its own"
-    return f"an API key of scope `{served[0]}`" if served else "nobody"
-
-
-def table(tenants):
-    """Who may do what, as Markdown."""
-    rows = {}
-    for column, listener in enumerate(["public", "admin"]):
-        for method, path, operation in tenants.operations(listener):
-            if method in ("HEAD", "OPTIONS"):
-                continue
-            place = re.sub(r"\{(\w+)\}", lambda part: part[1].upper(), path)
-            place = place.replace("/PATH", "/...")
-            cells = rows.setdefault(operation["x-access"], [[], [], []])
-            cells[column].append((place, method))
-            for role in operation.get("x-admin-roles", []):
-                cells = rows.setdefault(f"also an admin key with the role `{role}`", [[], [], []])
-                cells[column].append((place, method))
-    for command in COMMANDS:
-        rows.setdefault(who_may(tenants, command), [[], [], []])[2].append((command, ""))
-    lines = ["| Required credential | Public port | Admin port | RESP |", "|---|---|---|---|"]
-    for who in sorted(rows, key=lambda who: next(
-            place for place, words in enumerate(ORDER) if who.startswith(words))):
-        texts = []
-        for cell in rows[who]:
-            methods = {}
-            for place, method in cell:
-                methods.setdefault(place, []).append(method)
-            texts.append(", ".join(
-                f"`{', '.join(all_of)} {place}`".replace("` ", "`")
-                for place, all_of in methods.items()))
-        lines.append(f"| {WORDING.get(who, who)} | {' | '.join(texts)} |")
-    return "\n".join(lines) + "\n"
+    return served[0] if served else "always refused"
 
 
 def test_every_command_is_known(tenants):
@@ -155,14 +105,15 @@ def test_every_command_is_known(tenants):
     assert int(answer[1:]) == len(COMMANDS), "a new command: add it to COMMANDS"
 
 
-def test_page_says_who_may_do_what(tenants):
-    """The table of the page is the node's own."""
-    before, shown, after = re.split("|".join(map(re.escape, MARKS)), PAGE.read_text())
-    real = table(tenants)
-    if os.environ.get("QUELL_REWRITE") == "1":
-        PAGE.write_text(before + MARKS[0] + real + MARKS[1] + after)
-    else:
-        assert shown == real, "QUELL_REWRITE=1 writes the table anew"
+def test_each_command_needs_its_scope(tenants):
+    """The credentials are those of Docs/reference/resp.md."""
+    needs = {}
+    for command in COMMANDS:
+        needs.setdefault(who_may(tenants, command), []).append(command)
+    assert {who: " ".join(commands) for who, commands in needs.items()} == {
+        "none": "AUTH HELLO QUIT RESET", "check": "GET MGET EXISTS SISMEMBER SMISMEMBER",
+        "suppress": "SADD", "always refused": "SREM", "changes": "XREAD XRANGE",
+        "any API key": "PING ECHO CLIENT COMMAND INFO SELECT MULTI EXEC DISCARD UNWATCH"}
 
 
 def ask(port, method, path, key=None, body=None, media_type=None):
