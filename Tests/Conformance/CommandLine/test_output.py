@@ -67,6 +67,8 @@ VARIES = [
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d", "TIME"), (r"TIME\.\d{3}", "TIME.MS"),
     (r"127\.0\.0\.1:\d+", "HOST"), (r"[\w-]{40,}", "TOKEN"), (r"\b[0-9a-f]{6,}\b", "HEX"),
     (r"[\d.]+ (ms|s|rows/s)\b", r"N \1"), (r"dev-\w+", "KEY"), (r"(?m)^[0-9a-f]+\t", "HEX\t"),
+    # The changelog names these two changes.
+    (r"shipped-cap-[\d.]+", "1.0.0"), (r"(?m)^n1\tdeactivated$", "n1\tactive"),
     # On a busy machine, `quell dev` can repeat its first write, which adds a second link key.
     (r"\A(HEX\tTIME\.MSZ\n)\1\Z", r"\1")]
 
@@ -96,7 +98,11 @@ def test_in_a_pipe(fresh):
     """Tab-separated rows and exit codes are the release's, apart from IDs and times."""
     def session(name, program):
         def run(*words, cwd):
-            # An upgrade step: only this release's command can create a transactional stream.
+            # The upgrade steps: the cap keeps its name, and the new command creates the stream.
+            if "--shipped" in words and not program:
+                words += ("--name", "check")
+            if words[:2] == ("fn", "rm"):
+                words = ("fn", "rm", "check", *words[3:])
             done = quell(*words, cwd=cwd, program=None if "--no-essential" in words else program)
             return done.returncode, done.stdout
         for code, text in play(fresh(name=name), run):
