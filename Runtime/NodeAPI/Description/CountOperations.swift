@@ -61,7 +61,8 @@ extension Operation {
                 "attributes": SenderFields.attributes, "tag": Shape.text.orNull,
             ]
         ),
-        answer: .object(["outcomes": .list(.text)])
+        answer: .object(["outcomes": .list(.text)]),
+        .unprocessable
     )
 
     static let observations: Operation = Operation(
