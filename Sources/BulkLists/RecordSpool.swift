@@ -7,42 +7,6 @@
 import Client
 import ClientProof
 package import CommandSupport
-import Foundation
-
-/// A nameless file in `TMPDIR`; it is deleted when this object is released.
-package final class SpoolFile {
-    private let file: FileHandle
-    /// Not /tmp, which is memory on many machines.
-    private let folder: String = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp"
-    package private(set) var bytesCount: Int = 0
-
-    package init() throws(Failure) {
-        var name: [CChar] = Array((folder + "/quell-XXXXXX").utf8CString)
-        let descriptor: Int32 = unsafe mkstemp(&name)
-        guard descriptor >= 0 else { throw SpoolFile.failure(in: folder) }
-        unsafe unlink(name)
-        file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-    }
-
-    package func append(_ bytes: [UInt8]) throws(Failure) {
-        do { try file.write(contentsOf: bytes) } catch { throw SpoolFile.failure(in: folder) }
-        bytesCount += bytes.count
-    }
-
-    package func read(_ range: Range<Int>) throws(Failure) -> [UInt8] {
-        var bytes: [UInt8] = [UInt8](repeating: 0, count: range.count)
-        let count: Int = unsafe pread(file.fileDescriptor, &bytes, range.count, range.lowerBound)
-        guard count == range.count else { throw SpoolFile.failure(in: folder) }
-        return bytes
-    }
-
-    private static func failure(in folder: String) -> Failure {
-        Failure(
-            .configuration,
-            "\(folder): cannot hold a temporary file; set TMPDIR to a writable directory with room"
-        )
-    }
-}
 
 /// Records of several sources, sorted into parts by recipient.
 package final class RecordSpool {

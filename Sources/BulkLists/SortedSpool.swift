@@ -70,9 +70,6 @@ struct SortedSpool {
 
 /// Sorted entries: some in memory, and the rest in the file.
 private struct SortedRun {
-    /// Bytes that one read takes from the file.
-    private static let blockBytes: Int = 16 << 10
-
     var bytes: [UInt8] = []
     var unread: Range<Int> = 0..<0
     /// Where the bytes of the current entry are.
@@ -92,8 +89,9 @@ private struct SortedRun {
             }
             guard let file, !unread.isEmpty else { return nil }
             bytes.removeFirst(entry.upperBound)
-            bytes += try file.read(unread.prefix(Self.blockBytes))
-            (entry, unread) = (0..<0, unread.dropFirst(Self.blockBytes))
+            let count: Int = SpoolFile.blockBytes - unread.lowerBound % SpoolFile.blockBytes
+            bytes += try file.read(unread.prefix(count))
+            (entry, unread) = (0..<0, unread.dropFirst(count))
         }
     }
 }

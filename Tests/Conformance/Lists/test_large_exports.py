@@ -2,10 +2,11 @@
 
 import csv
 import json
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
-from cluster import Cluster
+from cluster import BINARY, Cluster
 from subscriber import run
 from usage import measured
 
@@ -27,6 +28,17 @@ def suppress(one: Cluster, numbers: range) -> None:
         stdin="email,id\n" + rows)
 
 
+def temporary_files(words: list[object], folder: Path) -> bytes:
+    """What the nameless files of a command hold once its output begins."""
+    with subprocess.Popen([BINARY, *map(str, words)], stdout=subprocess.PIPE,
+                          env={"TMPDIR": str(folder)}) as child:
+        assert child.stdout and child.stdout.readline() and child.stdout.readline()
+        content = b"".join(link.read_bytes() for link in Path(f"/proc/{child.pid}/fd").iterdir()
+                           if str(link.readlink()).startswith(str(folder / "quell-")))
+        child.kill()
+    return content
+
+
 def test_results_and_memory(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     one, listed, output = fresh(), tmp_path / "list.csv", tmp_path / "output"
     joined = ["--addresses", listed, "--cluster", one.file]
@@ -43,6 +55,9 @@ def test_results_and_memory(fresh: Callable[..., Cluster], tmp_path: Path) -> No
             assert [(row["email"], row["ref"]) for row in csv.DictReader(file)] == [
                 (address, ref(address)) for address in (*named, named[1].upper())]
         peaks.append(used.peak_bytes)
+        if start == 0:
+            content = temporary_files(["export", *joined], tmp_path)
+            assert len(content) > 4_000_000 and content.count(b".example") == 0
     # The addresses of the 44,000 further recipients alone are 11 MB, and their rows 16 MB.
     assert peaks[1] - peaks[0] < 10_000_000, peaks
 
