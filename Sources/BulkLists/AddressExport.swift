@@ -46,8 +46,7 @@ package struct AddressExport: ~Copyable {
     }
 
     private mutating func take(line: Span<UInt8>) {
-        let record: RecordMembers? = outline.read(line) ? RecordMembers(outline, line) : nil
-        guard let record, let hash = record.hash, record.reason != nil,
+        guard let record = ExportLine(line, &outline), let hash = record.hash, record.reason != nil,
             let isSuppressed = record.isSuppressed
         else { return hasUnreadableRecord = true }
         if record.isException, !includesExceptions { return omittedExceptionCount += 1 }
@@ -172,45 +171,6 @@ package struct AddressExport: ~Copyable {
                     + " address in <angle brackets>, because a "
                     + "spreadsheet would read it as a formula"
             )
-        }
-    }
-}
-
-/// Where the members of an exported record are; a text is nil unless its value is a string.
-private struct RecordMembers {
-    var hash: UInt128?
-    var isSuppressed: Bool?
-    /// An exception that is in effect.
-    var isException: Bool = false
-    var stream: JSONOutline.Item?
-    var topic: JSONOutline.Item?
-    var reason: JSONOutline.Item?
-    var since: JSONOutline.Item?
-    var until: JSONOutline.Item?
-    var ref: JSONOutline.Item?
-    var domain: JSONOutline.Item?
-    var overriddenStream: JSONOutline.Item?
-    var overriddenReason: JSONOutline.Item?
-
-    init(_ outline: JSONOutline, _ line: Span<UInt8>) {
-        for item in outline.items where item.depth == 1 {
-            if item.kind == .yes || item.kind == .no {
-                if item.isNamed("suppressed", in: line) { isSuppressed = item.kind == .yes }
-                if item.isNamed("active", in: line) { isException = item.kind == .yes }
-            }
-            guard item.isString else { continue }
-            if item.isNamed("recipient", in: line) {
-                hash = UInt128(hash: line.extracting(item.value))
-            }
-            if item.isNamed("stream", in: line) { stream = item }
-            if item.isNamed("topic", in: line) { topic = item }
-            if item.isNamed("reason", in: line) { reason = item }
-            if item.isNamed("since", in: line) { since = item }
-            if item.isNamed("until", in: line) { until = item }
-            if item.isNamed("ref", in: line) { ref = item }
-            if item.isNamed("domain", in: line) { domain = item }
-            if item.isNamed("overrides_stream", in: line) { overriddenStream = item }
-            if item.isNamed("overrides_reason", in: line) { overriddenReason = item }
         }
     }
 }

@@ -1,8 +1,8 @@
 // Writes the rows of `quell export` to standard output, and counts them.
 
-import Client
 import CommandSupport
 import Foundation
+import Wire
 
 /// Takes whole lines of an export.
 package struct ExportPrinter {
@@ -15,9 +15,13 @@ package struct ExportPrinter {
         count += lines.count { $0 == 0x0A }
         FileHandle.standardOutput.write(Data(Terminal.escaped(lines: lines)))
         guard unnamed != nil else { return }
-        for line in lines.split(separator: 0x0A) {
-            guard let record = ExportedRecord(line: Array(line)) else { continue }
-            unnamed?.add(record, address: record.address)
+        var outline: JSONOutline = JSONOutline()
+        lines.forEachLine { line in
+            guard let record = ExportLine(line, &outline), record.isSuppressed == true,
+                record.domain == nil
+            else { return }
+            let isErasure: Bool = record.reason?.string(in: line) == "erasure"
+            unnamed?.add(hash: record.hash, isErasure: isErasure, isNamed: record.address != nil)
         }
     }
 

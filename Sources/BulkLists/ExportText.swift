@@ -1,7 +1,8 @@
-// Steps over bytes that the export commands share.
+// Splits an export into lines, parses its hashes, and writes lines to standard output.
 
 import CommandSupport
 import Foundation
+import Lists
 import Suppression
 import Wire
 
@@ -31,20 +32,10 @@ extension [UInt8] {
 extension UInt128 {
     /// A recipient hash; nil unless the text is 32 hexadecimal digits.
     init?(hash digits: Span<UInt8>) {
-        guard digits.count == 32 else { return nil }
-        self = 0
-        var isValid: Bool = true
-        for at in digits.indices {
-            let value: UInt8 = hexValues[Int(digits[at])]
-            isValid = isValid && value < 16
-            self = self << 4 | UInt128(value)
-        }
-        guard isValid else { return nil }
+        guard let hash = Recipient(hex: digits) else { return nil }
+        self = UInt128(hash.high) << 64 | UInt128(hash.low)
     }
 }
-
-/// A table, because no processor predicts which digits of a hash are letters.
-private let hexValues: [UInt8] = (UInt8.min...UInt8.max).map { $0.hexValue ?? 16 }
 
 extension Terminal {
     /// Writes whole lines to standard output.

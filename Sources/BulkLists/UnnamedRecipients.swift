@@ -5,7 +5,7 @@ import CommandSupport
 
 /// Takes records in the order of their hashes.
 package struct UnnamedRecipients {
-    private var lastHash: String?
+    private var lastHash: UInt128?
     private var totalCount: Int = 0
     private(set) var unnamedCount: Int = 0
     private var erasedCount: Int = 0
@@ -14,11 +14,17 @@ package struct UnnamedRecipients {
 
     package mutating func add(_ record: ExportedRecord, address: String?) {
         guard record.isSuppressed, record.domain == nil else { return }
-        if record.reason == "erasure" { erasedCount += 1 }
-        guard record.hash != lastHash else { return }
-        lastHash = record.hash
+        let hash: UInt128? = UInt128(hash: record.hash.utf8.span)
+        add(hash: hash, isErasure: record.reason == "erasure", isNamed: address != nil)
+    }
+
+    /// Adds an active suppression that is no domain rule.
+    mutating func add(hash: UInt128?, isErasure: Bool, isNamed: Bool) {
+        if isErasure { erasedCount += 1 }
+        guard hash != lastHash else { return }
+        lastHash = hash
         totalCount += 1
-        if address == nil { unnamedCount += 1 }
+        if !isNamed { unnamedCount += 1 }
     }
 
     /// Warns that the receiver of an export cannot honour the opt-outs of some recipients.

@@ -1,8 +1,8 @@
-// One line of an export, read back.
+// One record of a page of recipients, read back.
 
 internal import Wire
 
-/// A suppression record as `GET /v1/export` lists it.
+/// A suppression record as `GET /v1/recipients` lists it.
 public struct ExportedRecord: Sendable {
     /// The hash of the recipient, or of the domain of a domain rule.
     public let hash: String
@@ -26,13 +26,6 @@ public struct ExportedRecord: Sendable {
     public let domain: String?
     /// Of an exception that is in effect: the suppression that it overrides.
     public let overrides: (stream: String?, reason: String?)?
-
-    /// Nil for a line that is no record.
-    public init?(line: [UInt8]) {
-        let json: JSONValue
-        do { json = try JSONValue(parsing: line) } catch { return nil }
-        self.init(json, hash: json["recipient"]?.string)
-    }
 
     init?(_ json: JSONValue, hash: String?) {
         guard let hash, let reason = json["reason"]?.string,

@@ -16,7 +16,7 @@ struct JSONRow: Sendable {
         let rank: Int
         /// The object that it stands in, by number.
         var object = 0
-        /// Its number in that object; nil for a text that is no member's as it stands.
+        /// The member's index in that object; nil if the text was derived or inferred.
         var member: Int?
     }
 

@@ -7,7 +7,7 @@
 //
 // Nobody is dropped over a date or a reason: what cannot be read is left out and counted.
 
-internal import Suppression
+package import Suppression
 internal import Wire
 
 /// What a cell is for.
@@ -693,18 +693,21 @@ extension FoundAddress {
 }
 
 extension Recipient {
+    /// A table, because no processor predicts which digits are letters; 16 is for no digit.
+    private static let digitValues: [UInt8] = (UInt8.min...UInt8.max).map { $0.hexValue ?? 16 }
+
     /// Reads 32 hex digits.
-    fileprivate init?(hex: Span<UInt8>) {
+    package init?(hex: Span<UInt8>) {
         guard hex.count == 32 else { return nil }
         var halves = (high: UInt64(0), low: UInt64(0))
-        for at in hex.indices {
-            guard let digit = hex[at].hexValue else { return nil }
-            if at < 16 {
-                halves.high = halves.high << 4 | UInt64(digit)
-            } else {
-                halves.low = halves.low << 4 | UInt64(digit)
-            }
+        var all: UInt8 = 0
+        let values: [UInt8] = Recipient.digitValues
+        for at in 0..<16 {
+            let (high, low): (UInt8, UInt8) = (values[Int(hex[at])], values[Int(hex[16 + at])])
+            halves = (halves.high << 4 | UInt64(high), halves.low << 4 | UInt64(low))
+            all |= high | low
         }
+        guard all < 16 else { return nil }
         self.init(high: halves.high, low: halves.low)
     }
 }

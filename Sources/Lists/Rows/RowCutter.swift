@@ -151,6 +151,10 @@ struct RowEnd: Sendable {
         let end = min(bytes.count, start + ListLimits.rowBytes + 1)
         var at = start + length
         defer { length = at - start }
+        // Without a separator quotes mean nothing, so only a line end stops the search.
+        while separator == nil, at + 32 <= end, bytes.extracting(at..<at + 32).lacksControls {
+            at += 32
+        }
         while at < end {
             let byte = bytes[at]
             if byte <= 0x22 {
@@ -191,5 +195,13 @@ struct RowEnd: Sendable {
         var before = at - 1
         while before >= start, bytes[before] == 0x20 { before -= 1 }
         isQuoted = before < start || bytes[before] == separator
+    }
+}
+
+extension Span<UInt8> {
+    /// Whether none of these 32 bytes is below a space.
+    fileprivate var lacksControls: Bool {
+        let all = unsafe bytes.unsafeLoadUnaligned(as: SIMD32<UInt8>.self)
+        return all.min() >= 0x20
     }
 }
