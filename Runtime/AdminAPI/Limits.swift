@@ -46,8 +46,8 @@ package enum Limits {
     static let signedAtOnceCount = 256
     /// Link secrets in a cluster's life: a link of an unknown key is tried with each, 30 us a time.
     static let linkSecretsCount = 64
-    /// Uploads in pieces at once, of tenants' functions and again of others; each up to 24 MiB.
-    static let uploadsCount: Int = 4
+    /// Uploads in pieces at once, each up to 24 MiB; the operator has half as many on top.
+    static let uploadsCount: Int = 8
     /// Nanoseconds without a piece after which an upload is dropped: three timeouts of a client.
     static let uploadIdleNanos: UInt64 = 30_000_000_000
     /// The age at which the report about a watched canary is missing: six rounds of reports.

@@ -144,10 +144,10 @@ extension AdminService {
         attempt: @escaping (AdminService) throws -> Void
     ) throws(Refused) -> Disposition {
         // Each rule has its own room, so other changes cannot crowd out an urgent removal.
-        let count: Int = changes.queue.count(where: { $0.rule == rule })
+        let rivals: [[UInt8]] = changes.queue.filter { $0.rule == rule }.map(\.owner)
         let owner: [UInt8] = tenant.map { Array($0.utf8) } ?? author?.signer.publicKey ?? []
-        let own: Int = changes.queue.count(where: { $0.rule == rule && $0.owner == owner })
-        guard own < Limits.waitingChangesCount - count else { throw .otherChanges }
+        guard TenantPlaces(count: Limits.waitingChangesCount).hasRoom(for: owner, takers: rivals)
+        else { throw .otherChanges }
         changes.wantsLease = true
         changes.queue.append(
             WaitingChange(

@@ -24,7 +24,7 @@ public final class InstanceBudget {
     /// Makes room for the instance that a guest is about to create.
     func admit(_ guest: Guest) {
         holders.removeAll { $0.guest == nil || $0.guest === guest }
-        let owner: Int = guest.version.spec.name.prefix { $0 != "/" }.hashValue
+        let owner: Int = FunctionName(guest.version.spec.name).tenant.hashValue
         if holders.count >= most {
             let place: Int = Self.placeToFree(for: owner, among: holders.map(\.owner))
             holders.remove(at: place).guest?.dropInstance()

@@ -91,9 +91,9 @@ package final class InboundMailService: LMTPService {
     /// A mail belongs to the tenant of its first recipient's token, or else to that one's domain.
     private func post(_ mail: LMTPMail, _ exchange: Exchange, _ task: MailOrder.Purpose) -> Bool {
         let first: [UInt8] = mail.recipients.first ?? []
-        let domain: [UInt8] = first.reversed().prefix { $0 != UInt8(ascii: "@") }.map { $0 | 0x20 }
         let owner: UInt64 =
-            sealed(MailPlace.mailbox(of: first))?.claims.person.tenant.raw ?? FNV1a(domain).value
+            sealed(MailPlace.mailbox(of: first))?.claims.person.tenant.raw
+            ?? TenantPlaces.party(ofAddress: first)
         return desk.post(
             MailOrder(door: door, exchange: exchange, mail: mail, task: task, owner: owner)
         )

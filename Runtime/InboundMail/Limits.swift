@@ -1,14 +1,14 @@
 // Bounds of inbound mail: unit in the name, derivation beside it.
 
 enum Limits {
-    /// Mails that wait for the process that reads them, of 256 KiB at most: half a second of it.
-    static let mailOrdersCount = 256
+    /// Mails that wait for the process that reads them, of 256 KiB at most: a second of it.
+    static let mailOrdersCount = 512
     /// Nanoseconds that one mail may take to read: a thousand times what the largest does.
     static let mailReadNanos: UInt64 = 5_000_000_000
     /// Mails whose failure in the parser is remembered until the mail server delivers them again.
     static let failedMailsCount = 4_096
-    /// Messages in the review folder: 1 GiB at most, so that strangers cannot fill the disk.
-    static let reviewMailsCount = 4_096
+    /// Messages in the review folder: 2 GiB at most, so that strangers cannot fill the disk.
+    static let reviewMailsCount = 8_192
     /// Nanoseconds, twice a second, in which their authors are looked up: 0.2 % of one thread.
     static let reviewSliceNanos: UInt64 = 1_000_000
     /// Mails that one process reads: what the library may forget to free stays small.

@@ -17,7 +17,6 @@ package import NodeConfig
 import NodeShared
 import Servers
 import Synchronization
-import WorkerCore
 
 /// A task for the mail thread.
 struct MailOrder: Sendable {

@@ -8,7 +8,6 @@ import Foundation
 import Glibc
 import Mail
 import Servers
-import WorkerCore
 
 /// Why a message was not stored.
 struct ReviewError: Error {

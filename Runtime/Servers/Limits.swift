@@ -156,6 +156,9 @@ enum Limits {
     /// Recipients of one mail over LMTP: as many as every server must take (RFC 5321, 4.5.3.1.8).
     static let mailRecipients = 100
 
+    /// The largest message at the milter that takes nothing of its sender's share: usual mail.
+    static let smallMessageBytes: Int = 1 << 20
+
     /// From the first byte of a mail server's question to its last; it comes in one packet.
     static let mailQuestionMilliseconds: UInt64 = 10_000
 

@@ -28,7 +28,7 @@ public struct ServerBounds: Sendable {
     ///
     /// A server counts by itself, so K loops allow K times as many.
     public var connectionsPerPeer = Limits.connectionsPerPeer
-    /// Such a peer may also connect only while more connections are free than it has.
+    /// The half rule: such a peer may connect only while more connections are free than it has.
     public var halvesForPeers: Bool = false
     /// The bound for loopback and `proxies`, which speak for many: none but `connections`.
     public var connectionsFromLoopback = Int.max

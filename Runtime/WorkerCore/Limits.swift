@@ -33,8 +33,8 @@ enum Limits {
     /// around them and two header values of 256 bytes.
     static let directOverheadBytes = 1_024
     /// Bytes of the calls that wait for shadows on one worker thread; a tenant gets half.
-    static let comparisonsBytes: Int = 16 << 20
-    /// Bytes that a waiting call takes beside its bodies, so that at most 8,192 calls wait.
+    static let comparisonsBytes: Int = 32 << 20
+    /// Bytes that a waiting call takes beside its bodies, so that at most 16,384 calls wait.
     static let comparisonOverheadBytes: Int = 2_048
     /// Bytes that a waiting call takes for each message or suppression, with a usual address.
     static let comparedItemBytes: Int = 192

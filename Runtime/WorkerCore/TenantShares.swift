@@ -1,7 +1,6 @@
 // What one tenant may take of a loop, so that there is always some left for the others.
 //
-//     places   a tenant may take one more only while more are free than it has already:
-//              alone it gets half of them, the next tenant half of the rest, and so on
+//     places   the half rule of `TenantPlaces`
 //     turns    each tenant's long answers do one piece a turn, all of them together, and its lists
 //              read their part of a turn's rows
 //
@@ -9,21 +8,6 @@
 // is lost for a turn alone: the loop does not sleep while somebody has work.
 
 package import Suppression
-
-/// Places for long work on one loop.
-package struct TenantPlaces {
-    /// How many there are.
-    let count: Int
-
-    package init(count: Int) {
-        self.count = count
-    }
-
-    /// Whether a tenant may have one more; `takers` has a tenant for each place that is taken.
-    package func hasRoom<Party: Equatable>(for tenant: Party, takers: [Party]) -> Bool {
-        takers.count { $0 == tenant } < count - takers.count
-    }
-}
 
 /// Long work that is done piece by piece.
 package protocol TakesTurns: AnyObject {

@@ -45,8 +45,8 @@ package struct MilterSession: Sendable {
     private var options: MilterOptions = MilterOptions()
     private var message: MilterMessage?
 
-    /// A hash of the latest sender's domain, which stands for the tenant until a message is whole.
-    package private(set) var senderDomain: UInt64 = 0
+    /// The envelope sender of the current or last message.
+    package private(set) var latestSender: [UInt8] = []
 
     package init() {}
 
@@ -119,11 +119,7 @@ package struct MilterSession: Sendable {
     private mutating func begin(sender: ArraySlice<UInt8>) {
         message = MilterMessage(sender: Self.address(sender), login: login, options: options)
         message?.sizeBytes = sender.count + login.count
-        var hasher: Hasher = Hasher()
-        for byte in (message?.sender ?? []).reversed().prefix(while: { $0 != UInt8(ascii: "@") }) {
-            hasher.combine(byte | 0x20)
-        }
-        senderDomain = UInt64(truncatingIfNeeded: hasher.finalize())
+        latestSender = message?.sender ?? []
         login = []
         if !mayEdit {
             abandon("the mail server does not let milters edit; set milter_protocol = 6")

@@ -39,9 +39,9 @@ private final class Work: TakesTurns {
     @Test("each owner of shadows gets half of the queue that is left")
     func shadows() {
         var room = ComparisonRoom()
-        let owners: [Substring] = ["a", "b", "c"]
+        let owners: [String] = ["a", "b", "c"]
         let counts = owners.map { owner in (0..<20).count { _ in room.take(1 << 20, for: owner) } }
-        #expect(counts == [8, 4, 2])
+        #expect(counts == [16, 8, 4])
         for (owner, count) in zip(owners, counts) { room.free(count << 20, of: owner) }
         #expect(room.takenBytes == 0)
     }

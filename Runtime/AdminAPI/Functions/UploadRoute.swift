@@ -52,11 +52,10 @@ extension AdminService {
         let tenant: String? =
             FunctionName(head.manifest.spec.name).tenant
             ?? (asker.isForAllTenants ? nil : asker.tenantName)
-        let rivals: Int = uploads.values.count { ($0.tenant == nil) == (tenant == nil) }
-        // A tenant may start an upload only while more places are free than it has.
-        let own: Int =
-            offset > 0 || tenant == nil ? 0 : uploads.values.count { $0.tenant == tenant }
-        guard end == total || own < Limits.uploadsCount - rivals else {
+        let rivals: [String?] = uploads.values.map(\.tenant)
+            .filter { ($0 == nil) == (tenant == nil) }
+        let places: TenantPlaces = TenantPlaces(count: Limits.uploadsCount)
+        guard end == total || offset > 0 || places.hasRoom(for: tenant, takers: rivals) else {
             throw Refused(.unavailable, "Too many uploads are in progress; try again.")
         }
         // A client may repeat a piece whose response it has missed.

@@ -21,6 +21,8 @@ final class MilterConnection: Connection {
     private var bouncesRuleDenials: Bool = false
     /// The unfinished message was dropped for lack of memory.
     private var isCrowded: Bool = false
+    /// The sender's domain that pays for a large message; nil for a small one.
+    private var party: UInt64?
 
     init(_ server: MilterServer, _ place: Place, _ stream: Stream) {
         self.server = server
@@ -107,7 +109,7 @@ final class MilterConnection: Connection {
     private func accept(_ plan: MessagePlan, _ link: MilterLink?, as outcome: MilterOutcome) {
         do {
             let edits: MessageEdits = try plan.edits(link, queue: queue ?? .marketing)
-            guard keeps(edits.bodyBytes, of: session.senderDomain) else {
+            guard keeps(edits.bodyBytes) else {
                 return respond(.retry("Quell: \(Self.crowded)"), .deferred)
             }
             respond(.accept(edits), outcome)
@@ -142,10 +144,22 @@ final class MilterConnection: Connection {
     /// A message that does not fit is read to its end without being kept, and then deferred.
     private func countMemory() {
         let own: Int = (waiting?.sizeBytes ?? 0) + input.count + unsentBytes
-        guard !keeps(own + session.keptBytes, of: session.senderDomain) else { return }
+        guard !keeps(own + session.keptBytes) else { return }
         isCrowded = session.isInMessage
         session.abandon(Self.crowded)
-        if !keeps(own, of: session.senderDomain) { leave() }
+        // A domain's share defers a message, and never closes a connection.
+        if !keeps(own, usesShare: false) { leave() }
+    }
+
+    /// Only large messages count toward their domain's share, so they defer no password reset.
+    private func keeps(_ bytes: Int, usesShare: Bool = true) -> Bool {
+        let due: UInt64? =
+            usesShare && bytes > Limits.smallMessageBytes
+            ? TenantPlaces.party(ofAddress: session.latestSender) : nil
+        // The payer changes only while the connection keeps nothing.
+        if due != party { _ = keeps(0, of: nil) }
+        party = due
+        return keeps(bytes, of: due)
     }
 
     override func endOverdue() {

@@ -47,9 +47,9 @@ enum Comparison {
 /// The bytes of the queue; an owner may take more only while more are free than it has.
 struct ComparisonRoom {
     private(set) var takenBytes: Int = 0
-    private var owned: [Substring: Int] = [:]
+    private var owned: [String: Int] = [:]
 
-    mutating func take(_ bytes: Int, for owner: Substring) -> Bool {
+    mutating func take(_ bytes: Int, for owner: String) -> Bool {
         let own: Int = owned[owner, default: 0] + bytes
         guard own <= Limits.comparisonsBytes - takenBytes else { return false }
         owned[owner] = own
@@ -57,7 +57,7 @@ struct ComparisonRoom {
         return true
     }
 
-    mutating func free(_ bytes: Int, of owner: Substring) {
+    mutating func free(_ bytes: Int, of owner: String) {
         let own: Int = owned[owner, default: 0] - bytes
         owned[owner] = own > 0 ? own : nil
         takenBytes -= bytes
@@ -74,7 +74,7 @@ struct Comparisons {
         let hasActiveFailed: Bool
         let bytes: Int
         /// The tenant in the function's name, or the name of a shared function.
-        let owner: Substring
+        let owner: String
     }
 
     /// The next entries, the first one last, and those that came after them.
@@ -93,7 +93,7 @@ struct Comparisons {
         hasActiveFailed: Bool = false
     ) -> Bool {
         let bytes: Int = comparison.bytes + Limits.comparisonOverheadBytes
-        let owner: Substring = function.state.name.prefix { $0 != "/" }
+        let owner: String = FunctionName(function.state.name).tenant ?? function.state.name
         guard room.take(bytes, for: owner) else {
             count(for: function) { $0.skipped += comparison.callsCount }
             return false

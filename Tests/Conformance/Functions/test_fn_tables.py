@@ -138,9 +138,10 @@ def test_a_tenant_takes_half_of_the_uploads(site, tmp_path):
                               site.file))
         return (site.node.data / "functions" / f"{done['digest']}.qfn").read_bytes()[:PIECE]
 
-    pieces = [begin(tenant, number) for number, tenant in enumerate([first] * 3 + [second])]
-    assert [admin(site, site.node, "POST", "/v1/functions?offset=0", piece,
-                  "application/octet-stream").status for piece in pieces] == [200, 200, 503, 200]
+    pieces = [begin(tenant, number) for number, tenant in enumerate([first] * 5 + [second])]
+    statuses = [admin(site, site.node, "POST", "/v1/functions?offset=0", piece,
+                      "application/octet-stream").status for piece in pieces]
+    assert statuses == [200] * 4 + [503, 200]
 
 
 def test_values_stay_text(site, tmp_path):

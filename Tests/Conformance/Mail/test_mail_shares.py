@@ -56,7 +56,7 @@ def test_one_domain_takes_half_of_the_parsers_queue(mailed):
         refused = [b"too many messages" in client.getreply()[1] for client in flood]
         assert stop.getreply()[0] == 250 and Api(mailed).decision(person) == "deny"
     # The parser may have taken one mail out of the queue.
-    assert refused.count(False) in (128, 129)
+    assert refused.count(False) in (256, 257)
 
 
 def test_one_domain_takes_half_of_the_review_folder(mailed):
@@ -67,7 +67,7 @@ def test_one_domain_takes_half_of_the_review_folder(mailed):
         return hand(mailed, question, recipient, sender=person)
     assert ask("info@shop.example") == [250]
     first, = mailed.data.glob("review/new/*")
-    for number in range(2_046):
+    for number in range(4_094):
         os.link(first, mailed.data / "review" / "cur" / f"{number}{first.name}:2,S")
     assert [ask("sales@SHOP.example") for _ in range(2)] == [[250], [451]]
     assert ask(Api(mailed).links([person])[0]["return_path"]) == [250]

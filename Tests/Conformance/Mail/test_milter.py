@@ -305,9 +305,10 @@ def test_one_senders_domain_takes_half_of_the_memory(pair, server):
     large += b"A" * (8 << 20)
     with MailServer(port_of(pair.node), flags=0) as slow:
         for said in (packet(b"M", "<cron@EXAMPLE.com>"),
-                     *[packet(b"B", raw=b"A" * 1_000_000)] * 31):
+                     *[packet(b"B", raw=b"A" * 1_000_000)] * 35):
             slow.tell(said, 0)
         assert "too many large" in server.send(large, address()).decision
+        assert server.send(large[:500_000], address()).decision == "accept"
         with MailServer(port_of(pair.node)) as other:
             listed = b"List-Id: Offers\r\n" + large
             assert other.send(listed, address(), sender="a@shop.example").decision == "accept"
