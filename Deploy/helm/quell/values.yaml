@@ -54,7 +54,10 @@ voters:
   removed: []
   # Seconds that a terminating voter keeps voting, after preStopSeconds, while the majority needs
   # it. The grace period grows by as much. With 0, it does not wait. Every pod also keeps its ports
-  # open for up to 125 of these seconds while function calls are queued.
+  # open for up to 125 of these seconds while function calls are queued. The wait does not protect
+  # the majority once this time has passed (the pod gets the event FailedPreStopHook), once every
+  # reachable voter is terminating, or after a crash, a shorter grace period, --force or a
+  # Kubernetes node's shutdown.
   stopWaitSeconds: 600
   # Seconds before a started voter can become ready, so that an update continues only once the other
   # nodes can resolve its new address. Allow more than your DNS caches keep an answer. There is no
