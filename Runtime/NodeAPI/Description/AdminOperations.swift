@@ -104,7 +104,10 @@ extension AdminRoute: DescribedRoutes {
         case .finalize:
             Operation(
                 "Finalize an upgrade. Nodes then write the new formats and cannot be downgraded.",
-                json: .object(["action": .words(["finalize"])], optional: ["force": .flag]),
+                json: .object(
+                    ["action": .words(["finalize"])],
+                    optional: ["force": Shape.flag.orNull]
+                ),
                 answer: .object(["format": .count]),
                 .conflict
             )
