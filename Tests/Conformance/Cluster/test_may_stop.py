@@ -14,7 +14,7 @@ import pytest
 
 from api import Api
 from cluster import DEADLINE, ROOT, address, background, call, eventually, replaced
-from site_nodes import add_site_key, site_node
+from site_nodes import add_site_key, site_node, site_port
 
 PATH = "/readyz?for=stop"
 SPARE = "may stop: the other voters are a majority\n"
@@ -89,7 +89,8 @@ def loop_of_the_manual(node):
 
 def test_a_rolling_restart_gives_a_site_no_unknown(fresh):
     cluster = fresh("--site", "--worker-threads", "1", nodes=3)
-    site = site_node(cluster, "e1", add_site_key(cluster, "tokyo", "demo"))
+    site = site_node(cluster, "e1", add_site_key(cluster, "tokyo", "demo"),
+                     *map(site_port, cluster.nodes[:2]))
     decisions, done = collections.Counter(), threading.Event()
 
     def check():
@@ -103,8 +104,9 @@ def test_a_rolling_restart_gives_a_site_no_unknown(fresh):
             checking = pool.submit(check)
             for voter in cluster.nodes:
                 voter.signal(signal.SIGUSR1)
-                subprocess.run(["sh", "-c", loop_of_the_manual(voter)], check=True,
-                               timeout=DEADLINE)
+                quick = loop_of_the_manual(voter).replace("sleep 1", "sleep 0.02")
+                subprocess.run(["sh", "-c", quick], check=True, timeout=DEADLINE,
+                               stdout=subprocess.DEVNULL)
                 voter.stop()
                 voter.run()
         finally:
