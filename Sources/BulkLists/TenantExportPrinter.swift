@@ -34,6 +34,8 @@ package struct TenantExportPrinter {
     private var sorted: SortedEntries?
     /// The hash of the current entry of `sorted`.
     private var listedHash: UInt128?
+    /// The current page with its addresses; without a list, a page is not copied.
+    private var named: [UInt8] = []
 
     package init() {}
 
@@ -55,32 +57,31 @@ package struct TenantExportPrinter {
             sorted = addresses.finish()
             listedHash = try sorted?.next()
         }
-        var text: [UInt8] = []
-        text.reserveCapacity(page.count)
+        named.removeAll(keepingCapacity: true)
         var failure: Failure?
         page.forEachLine { bytes in
-            do throws(Failure) { try append(bytes, to: &text) } catch { failure = error }
+            do throws(Failure) { try take(bytes) } catch { failure = error }
         }
         if let failure { throw failure }
-        try Terminal.write(lines: text)
+        try Terminal.write(lines: hasAddresses ? named : page)
     }
 
-    private mutating func append(_ bytes: Span<UInt8>, to text: inout [UInt8]) throws(Failure) {
+    private mutating func take(_ bytes: Span<UInt8>) throws(Failure) {
         guard let line = read(bytes), line.hasHistory, let hash = line.hash else {
             throw Failure(.internal, "the export has rows that this version of quell cannot read")
         }
         while let listed = listedHash, listed < hash { listedHash = try sorted?.next() }
         if listedHash == hash {
-            text += "{\"address\":".utf8
-            sorted?.withEntry { text.append($0) }
-            text.append(UInt8(ascii: ","))
-            text.append(bytes.extracting(1..<bytes.count))
+            named += "{\"address\":".utf8
+            sorted?.withEntry { named.append($0) }
+            named.append(UInt8(ascii: ","))
+            named.append(bytes.extracting(1..<bytes.count))
             matchedCount += 1
         } else {
-            text.append(bytes)
+            if hasAddresses { named.append(bytes) }
             if line.isSuppressed { unnamedCount += 1 }
         }
-        text.append(0x0A)
+        if hasAddresses { named.append(0x0A) }
         count += 1
         if line.lacksChange, !line.hasExpired {
             gapsCount += 1
