@@ -55,6 +55,7 @@ private final class TenantExportJob: StateJob {
             if people.last != key.person { people.append(key.person) }
         }
         guard !people.isEmpty else { return finish(next: nil, tenant, on: worker) }
+        try worker.view.survey(people)
         let (now, pepper): (Instant, UInt64) = (worker.now(), tenant.digester.fingerprint)
         for person in people {
             try append(worker.view.records(of: person, now: now), tenant, pepper, on: worker)

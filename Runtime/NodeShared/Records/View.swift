@@ -24,6 +24,8 @@ package struct View: ~Copyable {
     private var overlay = Overlay()
     package private(set) var lease = Lease.void
     private var isRenewed = false
+    /// Recipients who have no evidence, external ID or history in this snapshot.
+    private var withoutRows: [Person] = []
     private var missed: UInt64 = 0
     private let door: LoopDoor?
     private let shared: Published<MarkMemory>.Reader
@@ -106,6 +108,7 @@ package struct View: ~Copyable {
         _ = memory()  // before the snapshot: what it drops, the snapshot has
         try reader.renew()
         overlay.drop(through: reader.watermark)
+        if !withoutRows.isEmpty { withoutRows = [] }
         isRenewed = true
     }
 
@@ -662,13 +665,21 @@ package struct View: ~Copyable {
     /// How a person agreed to get mail again, as the state has it.
     package mutating func proofs(of person: Person) throws(StorageError) -> [Proof] {
         try renew()
+        if withoutRows.contains(person) { return [] }
         return isErasing(person) ? [] : try reader.proofs(of: person)
     }
 
     /// What the sender calls the person of a mark, as the state has it.
     package mutating func ref(of key: MarkKey) throws(StorageError) -> KeptRef? {
         try renew()
+        if withoutRows.contains(key.person) { return nil }
         return isErasing(key.person) ? nil : try reader.ref(of: key)
+    }
+
+    /// Speeds up this turn's reads of some neighbouring recipients, which must be sorted.
+    package mutating func survey(_ people: [Person]) throws(StorageError) {
+        try renew()
+        withoutRows = try reader.withoutRows(among: people)
     }
 
     /// The latest feedback on a record, or a bounce's status code, also before the next checkpoint.
@@ -697,7 +708,9 @@ package struct View: ~Copyable {
         of person: Person
     ) throws(StorageError) -> (suppressions: [PastSuppression], fromMillis: UInt64?) {
         try renew()
-        return (try reader.past(of: person), try reader.historyFromMillis())
+        let past: [PastSuppression] =
+            withoutRows.contains(person) ? [] : try reader.past(of: person)
+        return (past, try reader.historyFromMillis())
     }
 
     /// What the state will have of that, and of proofs, after the next checkpoint.
