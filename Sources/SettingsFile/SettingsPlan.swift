@@ -151,8 +151,7 @@ package struct SettingsPlan {
             guard let below = level.below else { continue }
             try compare(old?.children ?? [], item.children, below, below: names)
             for group in level.groups where group.isEssential && hasTopicsFirst {
-                let override: JSONMember = JSONMember(name: "with_topics", value: .bool(true))
-                try compare(old, item, group, names, alsoSending: [override])
+                try compare(old, item, group, names)
             }
         }
         let named: Set<String> = Set(wanted.map(\.name))
@@ -217,8 +216,7 @@ package struct SettingsPlan {
         _ existing: StoredItem?,
         _ item: WantedItem,
         _ group: SettingGroup,
-        _ names: [String],
-        alsoSending extra: [JSONMember] = []
+        _ names: [String]
     ) throws(Failure) {
         let stored: [JSONMember] = existing?.settings[group.route] ?? []
         // Settings that this release does not know are in neither of the two, and so they stay.
@@ -264,7 +262,7 @@ package struct SettingsPlan {
             )
         } catch { throw item.source.fault(error.detail) }
         changes.append(
-            SettingsStep(names: names, work: .set(group, changed + extra), differences: differences)
+            SettingsStep(names: names, work: .set(group, changed), differences: differences)
         )
     }
 
@@ -301,9 +299,6 @@ extension WantedItem {
         let wasEssential: Bool = old?.settings[SettingGroup.essentialRoute]?.isEmpty == false
         guard isEssential ?? wasEssential else { return false }
         let known: Set<String> = Set((old?.children ?? []).filter { !$0.isDeleted }.map(\.name))
-        guard wasEssential || known.isEmpty || old?.streamClass != "transactional" else {
-            throw source.fault("stream \(name): \(Refused.streamWithTopics.detail)")
-        }
         guard let topic = children.first(where: { !known.contains($0.name) }) else { return false }
         guard isInEmpty else {
             let detail: String = Refused.topicOfEssentialStream.detail

@@ -95,7 +95,8 @@ extension AdminService {
     }
 
     private func isEssentialWithTopics(_ stream: KnownStream, of tenant: KnownTenant) -> Bool {
-        !stream.isDeleted && tenant.kind(of: stream) == .essential && stream.hasTopics
+        !stream.isDeleted && tenant.kind(of: stream) == .essential
+            && stream.topics.all.contains { !$0.isDeleted }
     }
 
     /// Whether a stream may carry password resets, and an unsubscribe can stop it.

@@ -167,8 +167,6 @@ extension AdminService {
             var wanted: SettingRequest = SettingRequest(body)
             wanted.scope = Scope(stream: id, topic: .any)
             wanted.streamClass = streamClass
-            wanted.current = tenant.settings
-            wanted.hasTopics = tenant.streams.first { $0.id == id }?.hasTopics == true
             let values: [TenantValue] =
                 try TenantValue.Kind.streamFlag(.essential).setting.outcome(of: wanted).values
             more = values.map { (.tenantValue(tenant.id, $0), final: false) }

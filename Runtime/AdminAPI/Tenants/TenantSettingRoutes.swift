@@ -37,8 +37,7 @@ extension AdminService {
             let topic: String? = try body.optional("topic")
             let name: String = try body.required("stream")
             request.scope = try scope(stream: name, topic: topic, of: tenant)
-            let known: KnownStream = try stream(named: name, of: tenant, orDeleted: false)
-            (request.streamClass, request.hasTopics) = (known.streamClass, known.hasTopics)
+            request.streamClass = try stream(named: name, of: tenant, orDeleted: false).streamClass
         }
         let (values, response) = try setting.outcome(of: request)
         let writes: [(Setting, final: Bool)] = values.map {

@@ -29,21 +29,11 @@ package enum NewStream {
     }
 }
 
-extension KnownStream {
-    package var hasTopics: Bool { topics.all.contains { !$0.isDeleted } }
-}
-
 extension Refused {
     package static let topicOfEssentialStream: Refused = Refused(
         .conflict,
         "An essential stream takes no new topic, because a recipient who left that topic would "
             + "also lose password resets. Add it to a transactional stream that is not essential."
-    )
-
-    package static let streamWithTopics: Refused = Refused(
-        .conflict,
-        "A stream with topics cannot become essential, because a recipient who left a topic could "
-            + "still lose password resets. Delete its topics first, or add an essential stream."
     )
 
     /// The response to a write without a reason, once that is stored.

@@ -32,11 +32,7 @@ struct StreamFlagSetting: TenantSetting {
     var setOperation: Operation {
         Operation(
             "Set whether \(flag.definition.effect).",
-            json: .object(
-                ["tenant": .name, "stream": .name, name: .flag],
-                optional: flag == .essential ? ["with_topics": .flag] : [:],
-                isClosed: true
-            ),
+            json: .object(["tenant": .name, "stream": .name, name: .flag], isClosed: true),
             answer: .object([name: .flag]),
             .notFound,
             .conflict
@@ -51,12 +47,6 @@ struct StreamFlagSetting: TenantSetting {
         }
         if isOn, let only = flag.definition.streamClass, request.streamClass ?? only != only {
             throw Refused(.conflict, "Only a stream of the class \(only.name) can be \(name).")
-        }
-        // With `with_topics`, an export rebuilds a stream that is essential and has topics.
-        if isOn, flag == .essential, request.hasTopics, request.body["with_topics"]?.bool != true,
-            !request.current.essentialStreams.contains(request.scope.stream)
-        {
-            throw Refused.streamWithTopics
         }
         return [.streamFlag(flag, request.scope.stream, isOn: isOn)]
     }

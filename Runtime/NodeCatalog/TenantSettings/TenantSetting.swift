@@ -36,8 +36,6 @@ package struct SettingRequest {
     package var scope: Scope = .tenant
     /// The class of the scope's stream, if it has one.
     package var streamClass: StreamClass?
-    /// The scope's stream has topics.
-    package var hasTopics: Bool = false
     package var current: TenantSettings = TenantSettings()
     package var nowMillis: UInt64 = 0
 

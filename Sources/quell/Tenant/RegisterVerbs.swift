@@ -104,6 +104,18 @@ struct TenantOptions: ParsableArguments {
             throw Failure.unknown("stream", named: stream)
         }
     }
+
+    /// Warns if a stream is essential and has topics; never fails, as the change is already made.
+    func warnOfTopics(ifEssential stream: String, of tenant: String) {
+        func rows(_ member: StaticString) -> [ResponseRow] {
+            (try? register.rows(member, at: "/v1/\(member)", tenant: tenant))?.rows ?? []
+        }
+        guard rows("streams").contains(where: { $0["name"] == stream && $0.flag("essential") }),
+            rows("topics").contains(where: { $0["stream"] == stream && !$0.flag("deleted") })
+        else { return }
+        let finding: Finding = ExposureCheck.essentialWithTopics("stream \(stream)")
+        note("warning: \(finding.problem); \(finding.next ?? "")")
+    }
 }
 
 extension Changed {
@@ -319,6 +331,7 @@ struct StreamVerb: ParsableCommand {
             let kind: String = essential == true ? "\(streamClass), essential" : streamClass
             let subject: String = "stream \(name) (\(kind)) of \(tenant)"
             options.register.say(done, "\(subject) is \(done.outcomeOfAdding)")
+            if essential == true { options.warnOfTopics(ifEssential: name, of: tenant) }
             guard givenClass == nil, !done.isRestored else { return }
             note(
                 "note: a stream's class cannot be changed; for mail such as password resets, add "

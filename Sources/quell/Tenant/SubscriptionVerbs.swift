@@ -62,6 +62,7 @@ struct SetStream: ParsableCommand {
             let done: Changed = try labels.options.register.call { client throws(ClientError) in
                 try client.setEssential(tenant: tenant, stream: name, essential)
             }
+            if essential { labels.options.warnOfTopics(ifEssential: name, of: tenant) }
             if labels.isEmpty { return labels.options.register.say(done, "updated \(name)") }
         }
         try labels.set(stream: name, topic: nil)

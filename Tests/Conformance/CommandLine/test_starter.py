@@ -158,33 +158,16 @@ def test_an_essential_stream_takes_no_new_topic(one: Cluster, tenant: str) -> No
     apply(one, tenant, "{transactional: {essential: false, topics: [digest]}}")
 
 
-def test_a_stream_with_topics_cannot_become_essential(one: Cluster, tenant: str) -> None:
-    """By command or file, until its topics are deleted; a refused file changes nothing."""
-    apply(one, tenant, "{bills: {class: transactional, essential: false, topics: [due]}}")
-    essential = ("bills", "--essential", "--tenant", tenant)
-    for done in (run(one, "stream", "set", *essential, code=64),
-                 run(one, "stream", "add", *essential, "--class", "transactional", code=64),
-                 apply(one, tenant, "{first: {}, bills: {essential: true}}", code=78)):
-        assert "with topics cannot become essential" in done.stderr
-    assert streams(one, tenant) == {"bills": "transactional"}
-    run(one, "topic", "rm", "due", "--stream", "bills", "--tenant", tenant, "--yes")
-    run(one, "stream", "set", *essential)
-    assert streams(one, tenant) == {"bills": "essential"}
-
-
-def test_an_essential_stream_keeps_its_topics(one: Cluster, tenant: str, tmp_path: Path) -> None:
-    """`doctor` warns. The topic stays, and the export founds a cluster."""
+def test_a_stream_with_topics_becomes_essential(one: Cluster, tenant: str, tmp_path: Path) -> None:
+    """`stream set` and `doctor` warn. The topic stays, and the export founds a cluster."""
     def is_noted() -> bool:
         return f"of {tenant} is essential but" in quell("doctor", "--cluster", one.file).stdout
 
     apply(one, tenant, "{bills: {class: transactional, essential: false, topics: [due]}}")
     assert not is_noted()
-    assert post(one, "/v1/essential", tenant=tenant, stream="bills", essential=True,
-                with_topics=True).status == 200
+    assert "has topics" in run(
+        one, "stream", "set", "bills", "--essential", "--tenant", tenant).stderr
     assert is_noted()
-    run(one, "stream", "set", "bills", "--essential", "--tenant", tenant)
-    run(one, "stream", "add", "bills", "--class", "transactional", "--essential",
-        "--tenant", tenant)
     run(one, "topic", "add", "due", "--stream", "bills", "--tenant", tenant)
     file = tmp_path / "settings.yaml"
     text = run(one, "settings", "export", "--tenant", tenant).stdout

@@ -68,7 +68,6 @@ def test_an_import_skips_what_a_forwarder_has_added(fresh, tmp_path):
 def test_leaving_a_transactional_stream_is_not_leaving_marketing(fresh, tmp_path, flag, decision):
     """An unsubscribe from all marketing is the entry's record only if the stream is essential."""
     api = Api((one := fresh()).node)
-    run(one, "topic", "rm", "receipts", "--stream", "transactional", "--yes")
     run(one, "stream", "set", "transactional", flag)
     api.ok("POST", "/v1/import?stream=*&reason=unsubscribe", [{"address": ADA}])
     with ProviderList("postmark") as mock:

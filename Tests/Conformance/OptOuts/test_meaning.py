@@ -14,7 +14,7 @@ import pytest
 
 from api import FORM, Api, one_click, problem, visit
 from cluster import DEADLINE, Cluster, address, call, eventually, quell, split
-from fn import admin, runs
+from fn import runs
 from mails import bounce, complaint, hand
 from scripts import deploy, needs_engine, project
 from subscriber import run
@@ -121,9 +121,7 @@ def _shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
     with Cluster(folder / "dev", "--worker-threads", "1", "--mail-domain", "m.example.com",
                  caches=1) as cluster:
         run(cluster, "settings", "apply", "-", stdin=SETTINGS)
-        assert admin(cluster, cluster.node, "POST", "/v1/essential", {
-            "tenant": "shop", "stream": "account", "essential": True, "with_topics": True,
-        }).status == 200
+        run(cluster, "stream", "set", "account", "--essential", "--tenant", "shop")
         key = run(cluster, "key", "add", "all", "--tenant", "shop", "--scopes",
                   "check,link,suppress,consent,import,export").stdout.strip()
         hook = json.loads(run(cluster, "fn", "deploy", "--shipped", "webhook", "--json").stdout)

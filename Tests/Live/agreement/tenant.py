@@ -120,7 +120,7 @@ class Tenant:
 
     def set_essential(self, voter, is_on):
         """Changes that setting of the transactional stream, and waits until every page shows it."""
-        self.admin("essential", voter, stream=TRANSACTIONAL, essential=is_on, with_topics=True)
+        self.admin("essential", voter, stream=TRANSACTIONAL, essential=is_on)
         path = self.link_path(PEOPLE[0], TRANSACTIONAL, "*")
         for node in VOTERS + CACHES:
             eventually(lambda: ("essential messages" in self.page(node, path)) == is_on,

@@ -59,8 +59,6 @@ extension Meanings {
             unsubscribes from it. Only a transactional stream can be essential.
           warning: This is present if the request had `"essential":false` for an essential stream.
             Only `POST /v1/essential` removes that setting.
-          with_topics: With `true`, the stream becomes essential although it has topics. Otherwise
-            the node refuses that.
 
         OptOutTotalsResponse
           opt_outs: The counts of this page. Add up those of all pages.
