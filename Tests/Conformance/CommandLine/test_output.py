@@ -67,8 +67,8 @@ VARIES = [
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d", "TIME"), (r"TIME\.\d{3}", "TIME.MS"),
     (r"127\.0\.0\.1:\d+", "HOST"), (r"[\w-]{40,}", "TOKEN"), (r"\b[0-9a-f]{6,}\b", "HEX"),
     (r"[\d.]+ (ms|s|rows/s)\b", r"N \1"), (r"dev-\w+", "KEY"), (r"(?m)^[0-9a-f]+\t", "HEX\t"),
-    # The changelog names these two changes.
-    (r"shipped-cap-[\d.]+", "1.0.0"), (r"(?m)^n1\tdeactivated$", "n1\tactive"),
+    # The changelog names this change.
+    (r"shipped-cap-[\d.]+", "1.0.0"),
     # On a busy machine, `quell dev` can repeat its first write, which adds a second link key.
     (r"\A(HEX\tTIME\.MSZ\n)\1\Z", r"\1")]
 
@@ -298,7 +298,7 @@ def test_fn_status_explains_a_superseded_version(fresh):
     assert "UTC, signed with the deployer key `first`" in shown
     assert re.search(r"n1 +not in use", shown)
     piped = quell("fn", "status", "cap", *cluster).stdout
-    assert " by first" in piped and "  n1\tready\tnot in use\n" in piped
+    assert " by first" in piped and "  n1\tready\n" in piped
 
 
 def test_stats_explains_its_period_and_columns(fresh):

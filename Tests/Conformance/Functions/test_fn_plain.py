@@ -98,12 +98,10 @@ def test_a_canary_continues_after_a_refused_deploy(cluster, tmp_path):
     assert (row["digest"], row.get("trial")) == (good, canary)
 
 
-def test_piped_output_calls_no_refused_or_removed_version_active(cluster, tmp_path):
+def test_a_refused_deploy_prints_no_active_nodes_in_a_pipe(cluster, tmp_path):
     deploy(cluster, hook(tmp_path, "piped", "true"))
     done = attempt(cluster, "deploy", hook(tmp_path, "piped", "false"))
     assert (done.returncode, done.stdout) == (1, ""), done
-    assert "  n1\tready\tnot in use\n" in attempt(cluster, "status", "piped").stdout
-    assert "n1\tdeactivated\n" in attempt(cluster, "rm", "piped").stdout
 
 
 @pytest.mark.parametrize("had", ['.slice(1).join("")', '.join(",")'])

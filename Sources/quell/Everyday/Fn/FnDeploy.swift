@@ -126,7 +126,10 @@ struct Deployment {
             let usual: String = activated.trial?.kind ?? "active"
             for place in places.summarized(state: usual) {
                 let isRemoved: Bool = activated.digest == nil && place.state == "active"
-                table.add([place.node, isRemoved ? "deactivated" : place.state])
+                table.add([
+                    place.node,
+                    isRemoved ? Terminal.words("deactivated", piped: "active") : place.state,
+                ])
                 if place.state == "unreachable" {
                     table.add(remark: "This node gets the change when it returns.", piped: nil)
                 }

@@ -260,10 +260,9 @@ extension FnStatus {
 
     private func add(_ place: VersionPlace, as name: String, to table: inout Table) {
         let state: String = place.state == "ready" ? "not in use" : place.state
-        let cause: String? = place.why ?? (state == place.state ? nil : state)
         table.add(
             [name, state, place.why ?? ""],
-            piped: "  \(name)\t\(place.state)\(cause.map { "\t\($0)" } ?? "")"
+            piped: "  \(name)\t\(place.state)\(place.why.map { "\t\($0)" } ?? "")"
         )
     }
 
