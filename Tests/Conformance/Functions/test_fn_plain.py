@@ -98,6 +98,18 @@ def test_a_canary_continues_after_a_refused_deploy(cluster, tmp_path):
     assert (row["digest"], row.get("trial")) == (good, canary)
 
 
+def test_the_canary_of_a_refused_version_ends(cluster, tmp_path):
+    good = deploy(cluster, hook(tmp_path, "ended", "true"))["digest"]
+    serve_100_calls(cluster, good, lambda: report(cluster, "ended"))
+    bad = hook(tmp_path, "ended", "e.list")
+    deploy(cluster, bad, "--canary", "30", "--no-compare")
+    with deploying(cluster, bad) as job:
+        eventually(lambda: report(cluster, "ended") or job.poll() is not None, "the refusal")
+        assert job.returncode == 1 and "loses_unsubscribe: in traffic" in job.stderr.read()
+    row = activation(cluster, "ended")
+    assert (row["digest"], row.get("trial")) == (good, None)
+
+
 def test_a_refused_deploy_prints_no_active_nodes_in_a_pipe(cluster, tmp_path):
     deploy(cluster, hook(tmp_path, "piped", "true"))
     done = attempt(cluster, "deploy", hook(tmp_path, "piped", "false"))

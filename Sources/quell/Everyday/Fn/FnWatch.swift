@@ -234,7 +234,8 @@ struct RolloutWatch {
         }
         var running: ActivatedFunction = row.activated
         if let (canary, active) = earlier, row.generation == generation + 1, row.trial == nil,
-            row.digest == active, row.reverted != canary.digest
+            row.digest == active, row.reverted != canary.digest,
+            canary.digest != packed.digest || result.outcome != .unhealthy
         {
             do {
                 running = try deployer.doors.call { client throws(ClientError) in
