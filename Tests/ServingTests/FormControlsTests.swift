@@ -81,6 +81,7 @@ struct FormControlsTests {
         }
         #expect(controls(form + "<input name=send value=6f666665 checked>").isEmpty)
         #expect(controls(form + "<input name=send value=6f666665>") == ["choice=topics"])
+        #expect(controls(form.replacing("had", with: "topic")) == ["choice=topics"])
         #expect(controls(form.replacing("post", with: "post action=?de")) == [FormControls.optOut])
     }
 

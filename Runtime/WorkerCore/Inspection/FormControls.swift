@@ -101,7 +101,9 @@ struct FormControls {
             if wide.allSatisfy(\.isOptional) { all.insert(FormControls.optOut) }
         } else if !named("choice").isEmpty, hasChoices {
             let had: String = named("had").compactMap { $0["value"] }.joined()
-            let ticked: [Tag] = named("send").filter { $0["checked"] != nil }
+            // Without `had`, the node reads the boxes named `topic`.
+            let usesTopic: Bool = named("had").isEmpty && !named("topic").isEmpty
+            let ticked: [Tag] = usesTopic ? [] : named("send").filter { $0["checked"] != nil }
             let listsAll: Bool = ticked.allSatisfy {
                 had.count % 8 == 0 && $0["value"]?.count == 8 && had.contains($0["value"] ?? "")
             }
