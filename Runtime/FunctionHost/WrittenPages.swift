@@ -9,7 +9,7 @@ import Glibc
 extension Limits {
     /// Full resets before a memory is watched; learning its pages costs about as much as 50.
     static let unwatchedResetsCount: Int = 32
-    /// A watch that ends within so many resets has met the usual calls, not a rare large one.
+    /// A watch this short was ended by ordinary calls, not by a rare large one.
     static let shortWatchResetsCount: Int = 128
     /// Resets after which the pages are learned anew, so that a large request is forgotten.
     static let watchResetsCount: Int = 4_096
