@@ -28,7 +28,7 @@
 // thereby records the invalid setting's write ID as received, and does not request it again.
 //
 // A node that knows no founder yet trusts the cluster that it joins. For the guarantees and their
-// limits, see Docs/decisions/0015 and 0026-retiring-an-admin.md.
+// limits, see Docs/decisions/0015 and 0026.
 
 public import Suppression
 
