@@ -22,7 +22,7 @@ declare -A esbuild_sha256=(
 own=Runtime/JavaScriptEngine
 out=$PWD/.build/javascript
 tarball=${QUELL_QUICKJS_TARBALL:-$out/quickjs_$release.orig.tar.xz}
-# Holds about 400 nested JavaScript calls. Each `reset` reads all of it.
+# Holds about 400 nested JavaScript calls.
 stack_bytes=131072
 
 fail() { printf 'javascript: %s\n' "$1" >&2; exit 1; }
@@ -115,7 +115,7 @@ provide_esbuild
 echo 'build: the JavaScript engine, as wasm'
 # EMSCRIPTEN must stay undefined: it turns off stack checks.
 flags=(--target=wasm32-wasi -mcpu=lime1 -nostdlibinc -isystem "$own/include" -isystem "$headers"
-    -O2 -fwrapv -funsigned-char -DNDEBUG -D_GNU_SOURCE "-ffile-prefix-map=$work=.")
+    -O3 -flto -fwrapv -funsigned-char -DNDEBUG -D_GNU_SOURCE "-ffile-prefix-map=$work=.")
 # QuickJS takes most of the time, and changes only with the compiler and its flags.
 objects=$out/quickjs-$(echo "$bin $sha256 ${flags[*]/$work/}" | cat - $own/include/* |
     sha256sum | cut -c1-16)

@@ -10,7 +10,7 @@ interface JsonWebKey { kty?: string; k?: string; alg?: string; use?: string; key
 
 /** By their numbers in Docs/reference/abi.md. */
 const HASHES = ["", "SHA-1", "SHA-256", "SHA-384", "SHA-512"];
-const USAGES = ["sign", "verify"];
+const VERIFY = Object.freeze(["verify"]);
 const secrets = new WeakMap<CryptoKey, { hash: number; bytes: Uint8Array }>();
 
 function fail(name: string, message: string): never {
@@ -32,7 +32,19 @@ function requireHMAC(algorithm: Algorithm): void {
   fail("NotSupportedError", "the algorithm must be HMAC, or a public key's that the bundle names");
 }
 
-function keyBytes(format: string, key: unknown, hash: number, usages: string[]): Uint8Array {
+function usagesOf(wanted: string[]): readonly string[] {
+  // The usual case is shared, because freezing an array is slow.
+  if (Array.isArray(wanted) && wanted.length === 1 && wanted[0] === "verify") return VERIFY;
+  const usages = [...new Set(wanted)];
+  if (usages.length === 0 || !usages.every((usage) => usage === "sign" || usage === "verify")) {
+    fail("SyntaxError", 'the usages must be "sign", "verify" or both');
+  }
+  return Object.freeze(usages);
+}
+
+function keyBytes(
+  format: string, key: unknown, hash: number, usages: readonly string[],
+): Uint8Array {
   if (format === "raw") return copyOf(key as Source);
   if (format !== "jwk") fail("NotSupportedError", 'the format must be "raw" or "jwk"');
   const { kty, k, alg, use, key_ops: operations } = key as JsonWebKey;
@@ -80,17 +92,13 @@ const subtle = {
     requireHMAC(algorithm);
     const { hash: name, length } = algorithm as Exclude<Algorithm, string>;
     const hash = hashNumber(name);
-    const isSingle = Array.isArray(wanted) && wanted.length === 1;
-    const usages = isSingle ? [wanted[0]] : [...new Set(wanted)];
-    if (usages.length === 0 || !usages.every((usage) => USAGES.includes(usage))) {
-      fail("SyntaxError", 'the usages must be "sign", "verify" or both');
-    }
+    const usages = usagesOf(wanted);
     const bytes = keyBytes(format, source, hash, usages);
     const bits = 8 * bytes.length;
     if (bits === 0) fail("DataError", "the key is empty; is its secret set?");
     if ((length ?? bits) !== bits) fail("DataError", "`length` must be the key's length in bits");
     const described = { name: "HMAC", hash: { name: HASHES[hash] }, length: bits };
-    const key = new CryptoKey(described, Boolean(extractable), Object.freeze(usages));
+    const key = new CryptoKey(described, Boolean(extractable), usages);
     secrets.set(key, { hash, bytes });
     return key;
   },
