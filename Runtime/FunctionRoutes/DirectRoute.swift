@@ -122,9 +122,6 @@ package final class FunctionService {
         let mayStage = functions.stages(name)
         let caller = DirectCaller(tenant: asker?.tenant.id, mayStage: mayStage)
         let sender = asker?.sender ?? Sender(peer: worker.peer(of: exchange))
-        // A function that stages nothing chooses its own status; one that is missing may stage.
-        let callerRule = RetryRule(call, head, bytes)
-        let rule = mayStage ? callerRule : .anyFailure
         let most = functions.requestBytes(name)
         let room: Int = most - call.path.count - call.query.count
         let isSplit: Bool = call.body.count > room ? isMandrillForm(name, head, bytes) : false
@@ -177,10 +174,13 @@ package final class FunctionService {
         }
         batch.failure = failure
         limitErasures(in: &batch, of: name, by: asker)
+        // A function that stages nothing chooses its own status; one that is missing may stage.
+        let isNodesStatus: Bool = mayStage || failure?.status == .unavailable
+        let rule: RetryRule = isNodesStatus ? RetryRule(call, head, bytes) : .anyFailure
         if mayStage, let tenant = asker?.tenant {
             return stage(batch, of: name, tenant, call, rule, exchange, into: &answer)
         }
-        batch.respond(nil, failure?.status == .unavailable ? callerRule : rule, into: &answer)
+        batch.respond(nil, rule, into: &answer)
         return .answered
     }
 
