@@ -102,6 +102,12 @@ def test_a_rolling_restart_gives_a_site_no_unknown(fresh):
             eventually(lambda: site.log.read_text().count("connected to an upstream node") >= 2,
                        "two upstream nodes")
             checking = pool.submit(check)
+            # The second voter waits for its turn, so it asks to stop as soon as the first is back.
+            for voter in cluster.nodes[:2]:
+                says(voter, SPARE)
+            for voter in cluster.nodes[:2]:
+                voter.signal(signal.SIGUSR1)
+            says(cluster.nodes[1], "cannot count on n1\n")
             for voter in cluster.nodes:
                 voter.signal(signal.SIGUSR1)
                 quick = loop_of_the_manual(voter).replace("sleep 1", "sleep 0.02")
