@@ -122,8 +122,10 @@ objects=$out/quickjs-$(echo "$bin $sha256 ${flags[*]/$work/}" | cat - $own/inclu
 if [[ ! -d $objects ]]; then
     mkdir "$work/objects"
     for name in quickjs libregexp libunicode dtoa cutils; do
-        "$bin/clang" "${flags[@]}" -w -include malloc.h "-DCONFIG_VERSION=\"${release//./-}\"" \
-            -c "$work/$name.c" -o "$work/objects/$name.o"
+        # Inlined into the parser of patterns, other files' buffers leave it a sixth of its depth.
+        apart=$([[ $name != libregexp ]] || echo -fno-lto)
+        "$bin/clang" "${flags[@]}" ${apart:+"$apart"} -w -include malloc.h \
+            "-DCONFIG_VERSION=\"${release//./-}\"" -c "$work/$name.c" -o "$work/objects/$name.o"
     done
     rm -rf "$out"/quickjs-*/
     mv "$work/objects" "$objects"

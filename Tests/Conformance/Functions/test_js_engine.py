@@ -39,6 +39,13 @@ def test_from_hex():
         [], [0, 255, 154], *["SyntaxError"] * 5, "TypeError"]
 
 
+def test_a_pattern_may_nest_hundreds_of_groups():
+    """Generated patterns do, and the compiler's inlining decides how many fit into the stack."""
+    script = Script("""const pattern = new RegExp(`${"(?:".repeat(800)}a${")".repeat(800)}`);
+      export default { fetch: () => Response.json(pattern.test("a")) };""")
+    assert body_of(script.call(request({}))) == b"true"
+
+
 def test_a_webhook_stores_8000_opt_outs_in_one_call(fresh, tmp_path):
     """Quell's own `ctx.suppress` must not use up the deadline."""
     one = fresh()
