@@ -293,7 +293,7 @@ def test_a_reply_that_cannot_be_kept_stays_queued(
     folder.parent.mkdir()
     deliver(node, thanks, sender="a@example.org")
     assert len(list(folder.glob("new/*"))) == 1
-    for number in range(4_095):
+    for number in range(8_191):
         (folder / "cur" / str(number)).touch()
     deliver(node, thanks, sender="a@example.org", code=451)
     assert reply(node, "stop") == {"unsubscribe"}

@@ -175,7 +175,7 @@ def test_resp_commands_that_wait_take_a_quarter_of_the_connections(three, stack)
         with stopped(node):
             for link in links:
                 link.sendall(f"SADD marketing:news {address()}\r\n".encode())
-        select.select(links, [], [], DEADLINE)
+        eventually(lambda: len(select.select(links, [], [], 0)[0]) >= 60 - 23, "the refusals")
     refused = [b"commands of this tenant" in link.recv(512) for link in links]
     assert refused.count(True) == 60 - 23 and not refused[-1]
     links[0].sendall(f"SADD marketing:news {address()}\r\n".encode())
