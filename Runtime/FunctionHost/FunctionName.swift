@@ -29,7 +29,9 @@ public struct FunctionName: Equatable, Sendable {
     /// What to do if a function of this kind cannot belong to the tenant; nil if it can.
     public func tenantFault(_ kind: FunctionKind) -> String? {
         guard let tenant else { return nil }
-        guard kind != .http else { return "kind http has no owner; name a tenant under `callers`" }
+        guard kind != .http else {
+            return "kind http has no owner; one that can suppress names a tenant under `callers`"
+        }
         let isName: Bool = tenant.utf8.allSatisfy {
             (0x61...0x7a).contains($0) || (0x30...0x39).contains($0) || "._-".utf8.contains($0)
         }
