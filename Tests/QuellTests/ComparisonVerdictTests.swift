@@ -308,9 +308,24 @@ struct ComparisonVerdictTests {
             accept: "deny_to_allow",
             "unhealthy allow_to_deny,deny_to_allow"
         ),
+        Row(
+            "a cap hides that the new list has lost its denials",
+            tables,
+            traffic: [less("deny_to_cap", 10)],
+            guards: true,
+            "unhealthy deny_to_cap",
+            saying: "a rule of its own"
+        ),
+        Row(
+            "a few denials become caps",
+            tables,
+            traffic: [less("deny_to_cap", 9)],
+            guards: true,
+            "promoted force"
+        ),
     ]
 
-    @Test("counts the stopped messages, and warns of what the table guard cannot judge")
+    @Test("counts the stopped messages, and says if no call was compared")
     func remarks() {
         func said(_ traffic: [Difference], calls: Int64 = 100) -> String {
             let row = Row(
@@ -329,7 +344,6 @@ struct ComparisonVerdictTests {
             said([Self.less("postpone_to_allow", 2), Self.more("allow_to_deny", 1)])
                 == "the active version stopped 14 messages, and the new one 13"
         )
-        #expect(said([Self.less("deny_to_cap", 12)]).contains("guard cannot judge"))
         #expect(said([], calls: 0).hasPrefix("warning: no call was compared"))
     }
 

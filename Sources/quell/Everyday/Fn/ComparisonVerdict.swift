@@ -196,13 +196,7 @@ struct ComparisonVerdict {
             return inspection.changesOnlyTables
                 ? ["warning: no call was compared, so traffic has not tested the new tables"] : []
         }
-        guard inspection.isRule else { return [] }
-        let stopped: StoppedMessages = StoppedMessages(counts)
-        var lines: [String] = [stopped.words]
-        if inspection.changesOnlyTables, guardsTables, let warning = stopped.capWarning {
-            lines.append("warning: " + warning)
-        }
-        return lines
+        return inspection.isRule ? [StoppedMessages(counts).words] : []
     }
 
     /// The calls that count as evidence; two versions that both fail prove nothing.

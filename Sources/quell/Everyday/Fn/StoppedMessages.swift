@@ -43,8 +43,14 @@ struct StoppedMessages {
 
     /// Losses and additions do not cancel out: a wrong list may stop as many other messages.
     var excesses: [Excess] {
-        guard lost.total + added.total >= StoppedMessages.leastChangesCount else { return [] }
         var found: [Excess] = []
+        if hidden.total >= StoppedMessages.leastChangesCount {
+            let words: String =
+                "changes \(hidden.total) decisions to or from a cap, which hides whether the list "
+                + "is wrong (move the frequency cap to a rule of its own)"
+            found.append(Excess(differences: hidden, words: words))
+        }
+        guard lost.total + added.total >= StoppedMessages.leastChangesCount else { return found }
         if lost.total * 2 > active {
             let words: String =
                 "allows \(lost.total) of the \(Terminal.count(active, "message")) that the active "
@@ -58,13 +64,6 @@ struct StoppedMessages {
             found.append(Excess(differences: added, words: words))
         }
         return found
-    }
-
-    /// Says so if a frequency cap keeps `excesses` from judging the changed denials.
-    var capWarning: String? {
-        guard hidden.total >= StoppedMessages.leastChangesCount else { return nil }
-        return "\(hidden.total) decisions changed to or from a cap, which the table guard cannot "
-            + "judge; move the frequency cap to a rule of its own"
     }
 }
 
