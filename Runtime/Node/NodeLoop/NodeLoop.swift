@@ -899,6 +899,7 @@ final class NodeLoop: Turn {
         let stop = OrderlyStop(
             waitingCount: waiters.count,
             owedCount: holders?.owedCount ?? owedCount,
+            isWitnessBehind: witnesses.file?.isBehindAtStop() ?? false,
             hasPeers: ending == .signal && (holders?.isLinked ?? !peers.peers.isEmpty)
         )
         if stop.mayExit { finish() }

@@ -20,6 +20,8 @@ final class WitnessFileDriver {
     private var reading: WitnessGuard.Reading = .pending
     private var knownEra: Era
     private var loggedProblem: String?
+    /// The writes that the node held when its last request ended; peers may keep sending more.
+    private var heldAtStop: HeldSet?
 
     init(on node: NodeLoop, in era: Era) {
         self.node = node
@@ -79,13 +81,21 @@ final class WitnessFileDriver {
         )
     }
 
+    /// Whether a stopping node has yet to hear that a majority has the writes that it holds.
+    func isBehindAtStop() -> Bool {
+        let held: HeldSet = heldAtStop ?? node.core.held
+        heldAtStop = held
+        return canTestify && !node.core.durable.isSuperset(of: held)
+    }
+
     /// Adds the writes of the last second to the file, because the node is exiting.
     func close() {
-        let witnesses: Witnesses = node.witnesses
-        if node.lease.current.asOfNanos != nil, witnesses.hearing.isQuiet {
-            thread.request(replacement(adding: witnesses.testimony))
-        }
+        if canTestify { thread.request(replacement(adding: node.witnesses.testimony)) }
         thread.close()
+    }
+
+    private var canTestify: Bool {
+        node.lease.current.asOfNanos != nil && node.witnesses.hearing.isQuiet
     }
 
     /// What is wrong with the file, and the next step.

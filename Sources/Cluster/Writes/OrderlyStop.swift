@@ -2,12 +2,15 @@
 //
 // The node stops accepting connections, but keeps its peer connections. It exits when every write
 // in progress has its response and the voters have every write that it acknowledged.
-// `StopDeadline` limits the wait.
+// A node with a witness file also waits to hear that a majority has the writes that it holds, which
+// takes one round of lease requests. Otherwise only the node that took the last opt-out would list
+// it, and the other voters could serve an old copy without it. `StopDeadline` limits the wait.
 
 /// The state of a node that is stopping.
 public struct OrderlyStop: Sendable {
     private let waitingCount: Int
     private let owedCount: Int
+    private let isWitnessBehind: Bool
     private let hasPeers: Bool
     private let bugs: SeededBugs
 
@@ -16,23 +19,27 @@ public struct OrderlyStop: Sendable {
     /// - Parameters:
     ///   - waitingCount: writes that have no response yet.
     ///   - owedCount: acknowledged writes that no majority of the voters is known to hold.
+    ///   - isWitnessBehind: whether the witness file would omit writes that the node holds.
     ///   - hasPeers: whether any peer is connected that could still take them.
     ///   - bugs: rules that a simulation disables.
     public init(
         waitingCount: Int,
         owedCount: Int,
+        isWitnessBehind: Bool = false,
         hasPeers: Bool,
         bugs: SeededBugs = SeededBugs()
     ) {
         self.waitingCount = waitingCount
         self.owedCount = owedCount
+        self.isWitnessBehind = isWitnessBehind
         self.hasPeers = hasPeers
         self.bugs = bugs
     }
 
-    /// Whether waiting longer would make no write more durable.
+    /// Whether waiting longer would make no write more durable, and the witness file no more complete.
     public var mayExit: Bool {
-        waitingCount == 0 && (owedCount == 0 || !hasPeers || bugs.has(.stopLeavesOwed))
+        let needsPeers: Bool = isWitnessBehind || owedCount > 0 && !bugs.has(.stopLeavesOwed)
+        return waitingCount == 0 && !(needsPeers && hasPeers)
     }
 }
 

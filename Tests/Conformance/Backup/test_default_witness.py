@@ -41,8 +41,8 @@ def serve(site: Site, *nodes: int) -> None:
         site.prints(n, "allow", "check", *GRACE)
 
 
-def return_to_an_old_copy(site: Site, *nodes: int) -> None:
-    """Loses an opt-out of the last moment. The files keep their inodes, as in a disk snapshot."""
+def lose_the_last_opt_out(site: Site, *nodes: int) -> None:
+    """Stops the nodes and puts an old copy back. Files keep their inodes, as in a disk snapshot."""
     def files() -> list[Path]:
         return [path for n in nodes for path in (site.home(n) / "quell-data").rglob("*")
                 if path.is_file()]
@@ -55,6 +55,10 @@ def return_to_an_old_copy(site: Site, *nodes: int) -> None:
         path.unlink()
     for path, content in copy.items():
         path.write_bytes(content)
+
+
+def return_to_an_old_copy(site: Site, *nodes: int) -> None:
+    lose_the_last_opt_out(site, *nodes)
     for n in nodes:
         site.start(n)
     for n in nodes:
@@ -113,3 +117,17 @@ def test_three_voters(site: Site) -> None:
     site.replace(3)
     assert "witness" not in site.run([1, 2, 3], "doctor").stdout
     return_to_an_old_copy(site, 1, 2, 3)
+
+
+def test_without_the_voter_that_took_the_opt_out(site: Site) -> None:
+    """The other two are a majority, so one of them must have noted it while it stopped."""
+    site.grow()
+    lose_the_last_opt_out(site, 1, 2, 3)
+    for n in 2, 3:
+        site.start(n)
+
+    def has_noticed() -> bool:
+        assert not any("allow" in site.run([n], "check", *LATE).stdout for n in (2, 3))
+        return any("lists writes that the node lacks" in site.run([n], "doctor").stdout
+                   for n in (2, 3))
+    eventually(has_noticed, "the loss is reported", every=0.2)
