@@ -13,6 +13,8 @@ public struct ClientTLS: Equatable, Sendable {
     /// Accepts only the first certificate of `caFile`, under any name: the node's own file, for a
     /// command on its machine.
     package var isPinned: Bool = false
+    /// The authorities that the user named, which a pinned connection does not use.
+    package var unusedCAFile: String?
     /// Trusts the system's authorities as well as `caFile`.
     var includesSystem: Bool = false
 
@@ -53,7 +55,10 @@ public struct ClientTLS: Equatable, Sendable {
     static func forInspecting(_ endpoint: Endpoint) -> ClientTLS {
         registered.withLock { all in
             if let own = all[endpoint.authority] { return own }
-            var found = ClientTLS(caFile: all.values.first { !$0.isPinned }?.caFile)
+            let files: [String] = all.values.compactMap {
+                $0.isPinned ? $0.unusedCAFile : $0.caFile
+            }
+            var found = ClientTLS(caFile: files.first)
             found.includesSystem = true
             return found
         }

@@ -24,7 +24,9 @@ struct TLSOptions: ParsableArguments {
         let variables = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
         var tls: ClientTLS = saved
         // The installed node's own certificate need not name the address at which it is called.
-        if let file = caFile ?? variables["QUELL_CA_FILE"], !saved.isPinned { tls.caFile = file }
+        if let file = caFile ?? variables["QUELL_CA_FILE"] {
+            if saved.isPinned { tls.unusedCAFile = file } else { tls.caFile = file }
+        }
         let key: String? = clientKey ?? variables["QUELL_CLIENT_KEY"]
         if let file = clientCert ?? variables["QUELL_CLIENT_CERT"] {
             (tls.certificateFile, tls.keyFile) = (file, nil)

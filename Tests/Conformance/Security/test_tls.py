@@ -430,7 +430,7 @@ def test_key_update(secure, root):
             assert "alive\n" in iter(client.stdout.readline, "")
 
 
-def test_commands_on_the_node_need_no_flags(secure, issued, tmp_path):
+def test_commands_on_the_node_need_no_flags(secure, root, issued, tmp_path):
     """Root's commands trust the certificate that /etc/quell/quell.yaml names, and only that."""
     script = 'mount -t tmpfs none /etc && ln -s "$0" /etc/quell && exec "$@"'
 
@@ -450,6 +450,12 @@ def test_commands_on_the_node_need_no_flags(secure, issued, tmp_path):
             f"base_port: {secure.base}\ntls_cert: {issued[cert].cert}\nadmin_listen: '{host}'\n")
         done = run(BINARY, "tenant", "list")
         assert done.returncode == code and ("acme" in done.stdout) == (code == 0), done
+    # The host of the links is not pinned, so `doctor` needs the authority for it.
+    (tmp_path / "quell.yaml").write_text(
+        f"base_port: {secure.base}\ntls_cert: {issued['default'].cert}\n"
+        f"tls_key: {issued['default'].key}\npublic_url: https://127.0.0.1:{secure.base}\n")
+    assert "its certificate is refused" in run(BINARY, "doctor").stdout
+    assert "its certificate is refused" not in run(BINARY, "doctor", "--ca-file", root.file).stdout
 
 
 @pytest.mark.parametrize("bundle, variables, code", [
