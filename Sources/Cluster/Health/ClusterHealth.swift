@@ -270,7 +270,7 @@ public struct ClusterHealth: Sendable {
         guard age > Limits.oldBackupMillis else { return [] }
         let problem: String =
             made == 0 ? "there is no backup" : "the last backup is \(age / 3_600_000) hours old"
-        let next: String = "run `quell backup --to DIR`"
+        let next: String = "schedule backups in quell.yaml, or run `quell backup --to DIR`"
         return [HealthFinding(.warning, "backup_old", problem, next: next)]
     }
 }

@@ -128,7 +128,7 @@ struct FirstConfiguration: ParsableArguments {
             let name = other.name
             print(
                 "- Copy \(keys)/cluster.key to \(name), and run the same command there with "
-                    + "--name \(name)"
+                    + "--name \(name) and its own --zone"
             )
         }
         let hasUnit = isPackage && FileManager.default.fileExists(atPath: "/run/systemd/system")

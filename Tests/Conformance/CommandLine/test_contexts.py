@@ -80,7 +80,8 @@ def test_the_doctor_misses_a_backup(tmp_path, home):
     with Cluster(tmp_path / "dev") as own:
         env = {"QUELL_ADMIN_URL": own.node.admin, "QUELL_ADMIN_KEY": own.admin_key}
         found = findings(home("doctor", "--json", **env))
-    assert ("warning", "there is no backup: run `quell backup --to DIR`") in found, found
+    advice = "schedule backups in quell.yaml, or run `quell backup --to DIR`"
+    assert ("warning", f"there is no backup: {advice}") in found, found
 
 
 def test_the_doctor_finds_what_will_hurt(cluster, node, home):
