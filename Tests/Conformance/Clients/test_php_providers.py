@@ -132,3 +132,23 @@ def test_mail_that_has_lost_its_template_is_reported(own: Cluster) -> None:
     log = send(own, POSTMARK, mail(ANN), mail(ANN, headers=RECEIPT), unclassified="transactional",
                streams={"emails/news.html.twig": "marketing/news"})["log"]
     assert len(log) == 1 and "applies `transactional`" in log[0] and "X-Quell-Stream" in log[0]
+
+
+def test_a_newsletter_that_has_lost_its_template_is_refused(own: Cluster) -> None:
+    """A password reset, which has no placeholder, still leaves; so does all mail when observed."""
+    news = {"emails/news.html.twig": "marketing/news"}
+    mails = mail(LEFT, text=LINK), mail(LEFT), mail(ANN, text=LINK, headers={
+        "X-Quell-Stream": "marketing/news"})
+    for guess in "transactional", "marketing/offers":
+        refusal, *sent = send(own, POSTMARK, *mails, unclassified=guess, streams=news)["results"]
+        assert f"may be `marketing/news` or `{guess}`; set X-Quell-Stream" in refusal
+        assert sent == ["id-1", "id-2"]
+    done = send(own, POSTMARK, *mails, unclassified="transactional", streams=news, mode="observe")
+    assert len(done["requests"]) == 3 and "would refuse" in done["log"][0]
+
+
+def test_a_lost_template_that_cannot_matter_is_no_error(own: Cluster) -> None:
+    streams = {"emails/news.html.twig": "marketing/news"}
+    assert not send(own, POSTMARK, mail(ANN, text=LINK), streams=streams)["log"]
+    streams |= {"reset.html.twig": "transactional", "alert.html.twig": "skip"}
+    assert send(own, POSTMARK, mail(ANN, text=LINK), streams=streams)["results"] == ["id-1"]

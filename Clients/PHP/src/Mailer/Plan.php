@@ -67,6 +67,7 @@ final class Plan
         $this->chooseStream();
         $this->copies = new Copies($this->message, $this->transport);
         $this->copies->validate($this->stream === null);
+        $this->refuseLostTemplate();
         if ($this->stream !== null) {
             $this->refuseUncheckedRecipients(fn () => $this->classes->isMarketing($this->stream));
         }
@@ -188,22 +189,38 @@ final class Plan
             $this->stream = $stream;
         }
         $this->topic = $this->headers['topic'] ?? $this->topic;
-        if (!in_array($this->rule, ['message', 'callback'], true) && $this->hasLostTemplate()) {
-            $this->settings->warn("applies `$target` to a {$this->origins[0]} without a template's"
-                . ' name; set X-Quell-Stream on mail that you render before sending');
-        }
         if ($this->stream === null && ($target !== 'skip' || $this->topic !== null)) {
             $advice = 'set X-Quell-Stream, or add it to `streams`';
             throw new InvalidMessage('stream', "{$this->sender()} names no stream; $advice");
         }
     }
 
-    /** Since Symfony 6.2, rendering clears the template's name, which a rule may be waiting for. */
-    private function hasLostTemplate(): bool
+    /**
+     * Since Symfony 6.2, rendering clears the template's name, which a rule may be waiting for.
+     * Mail without the placeholder may be a password reset, so it is never refused.
+     */
+    private function refuseLostTemplate(): void
     {
-        return $this->message instanceof TemplatedEmail
-            && $this->origins[0] === $this->message::class
-            && preg_grep('~[./]~', array_keys($this->settings->streams));
+        if (
+            !$this->message instanceof TemplatedEmail || $this->origins[0] !== $this->message::class
+            || in_array($this->rule, ['message', 'callback'], true)
+        ) {
+            return;
+        }
+        [, $applied] = $this->listedTarget();
+        $streams = $this->settings->streams;
+        $templates = preg_grep('~[./]~', array_keys($streams));
+        $others = array_diff(array_map(fn ($name) => $streams[$name], $templates), [$applied]);
+        $advice = 'set X-Quell-Stream on mail that you render before sending';
+        $mail = "a {$this->origins[0]} without a template's name";
+        foreach ($this->copies->needsLink ? array_diff($others, ['skip', 'refuse']) : [] as $one) {
+            if ($this->classes->isMarketing(self::parse($one)[0])) {
+                throw new InvalidMessage('stream', "$mail may be `$one` or `$applied`; $advice");
+            }
+        }
+        if ($others) {
+            $this->settings->warn("applies `$applied` to $mail; $advice");
+        }
     }
 
     /** @return array{?string, string} The rule's name and its target. */
