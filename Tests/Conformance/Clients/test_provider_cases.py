@@ -55,7 +55,7 @@ ANYMAIL = {name: Adapter("django", f"anymail.backends.{name}.EmailBackend", temp
            for name, template in TEMPLATES.items()}
 ADAPTERS = {
     **{f"anymail-{name}": adapter for name, adapter in ANYMAIL.items()},
-    "django-postmarker": Adapter("django", "postmarker.django.EmailBackend", has_headers=False),
+    "django-postmarker": Adapter("django", "postmarker.django.EmailBackend"),
     "django-ses": Adapter("django", "django_ses.SESBackend"),
     "django-sendgrid": Adapter("django", "sendgrid_backend.SendgridBackend",
                                attributes(template_id="1", dynamic_template_data=VALUES), True),

@@ -227,7 +227,7 @@ class Mailing:
         headers, attributes = dict(made.extra_headers), set(vars(made))
         earlier_status = getattr(made, "anymail_status", None)
         try:
-            is_sent = self._transport.backend.send_messages([made]) != 0
+            is_sent = self._transport.send(made) != 0
         finally:
             state.new_headers.update((name, value) for name, value in made.extra_headers.items()
                                      if name not in headers or headers[name] != value)

@@ -8,6 +8,7 @@ from typing import Any, Dict, Set
 
 from django.core.mail.backends import base, smtp
 
+from ..headers import WholeHeader
 from .failures import is_anymail, logger
 from .providers import implements
 
@@ -52,16 +53,28 @@ class Transport:
     def carried(self, message: Any, headers: Dict[str, str]) -> Dict[str, str]:
         """Quell's headers without those for which the provider would refuse the message."""
         provider = self.backend.esp_name if self.is_anymail else None
-        if headers and self.is_postmarker:
-            warn_of_lost_headers("postmarker", "Use anymail.backends.postmark.EmailBackend.")
         if headers and provider == "SparkPost" and isinstance(
                 getattr(message, "template_id", None), str):
-            warn_of_lost_headers(
-                "SparkPost with template_id", "Put them into the stored template, or use "
-                "anymail.backends.sparkpost.EmailBackend with the content in the message.")
+            warn_of_lost_headers()
             return {}
         return {name: value for name, value in headers.items()
                 if (provider, name) != ("Mailjet", "List-Id")}
+
+    def send(self, made: Any) -> Any:
+        """Returns what the backend's `send_messages` returns for one copy."""
+        headers = {name: str(value) for name, value in made.extra_headers.items()
+                   if self.is_postmarker and isinstance(value, WholeHeader)}
+        if not headers:
+            return self.backend.send_messages([made])
+        # postmarker drops a message's headers, but its client takes them as an argument.
+        self.backend.open()
+        emails = self.backend.client.emails
+        original = emails.send_batch
+        emails.send_batch = functools.partial(original, Headers=headers)
+        try:
+            return self.backend.send_messages([made])
+        finally:
+            emails.send_batch = original
 
     def connect(self) -> None:
         """Does nothing if there is a connection."""
@@ -77,6 +90,9 @@ class Transport:
 
 
 @functools.lru_cache(maxsize=None)
-def warn_of_lost_headers(adapter: str, remedy: str) -> None:
+def warn_of_lost_headers() -> None:
     """Logs once in each process."""
-    logger.warning("%s cannot send Quell's unsubscribe headers. %s", adapter, remedy)
+    logger.warning(
+        "SparkPost with template_id cannot send Quell's unsubscribe headers. Put them into the "
+        "stored template, or use anymail.backends.sparkpost.EmailBackend with the content in the "
+        "message.")
