@@ -13,6 +13,7 @@ from django.utils.module_loading import import_string
 from .backend import EmailBackend, QueueBackend
 from .modules import ambiguity, module_name, submodules
 from .options import REFUSE, SKIP, default_target, take_options, validate
+from .recipients import has_recipients
 
 
 class QuellConfig(AppConfig):  # type: ignore[misc]
@@ -55,9 +56,15 @@ def problems(backend: str, arguments: Dict[str, Any]) -> Iterator[Tuple[str, str
                        "that waits there. Use quell_client.django.QueueBackend.")
     else:
         try:
-            import_string(options["delivery_backend"])
+            delivery = import_string(options["delivery_backend"])
         except Exception as error:  # A package may raise anything while it loads.
             yield "I001", f"QUELL['DELIVERY_BACKEND'] cannot be imported: {error}"
+        else:
+            if options["mode"] != "observe" and has_default_recipients(delivery, arguments):
+                yield "E004", (
+                    "The recipients in Anymail's SEND_DEFAULTS get every copy unchecked, with "
+                    "another person's unsubscribe link. Put them into each message's `bcc`, or for "
+                    "an archive that opens no links, add 'quell.E004' to SILENCED_SYSTEM_CHECKS.")
     try:
         validate(options)
     except ImproperlyConfigured as error:
@@ -75,6 +82,17 @@ def problems(backend: str, arguments: Dict[str, Any]) -> Iterator[Tuple[str, str
                            "'=MODULE' or 'PACKAGE.*'.")
         elif entry == module_name(entry) and (covered := submodules(entry)):
             yield "E003", f"{ambiguity(entry)}, which has {', '.join(covered)}."
+
+
+def has_default_recipients(backend: Any, arguments: Dict[str, Any]) -> bool:
+    """Whether Anymail adds recipients to each copy. An instance would need the provider's key."""
+    if not any(base.__module__.startswith("anymail.") for base in getattr(backend, "__mro__", ())):
+        return False
+    from anymail.utils import get_anymail_setting
+    own = get_anymail_setting(
+        "send_defaults", None, getattr(backend, "esp_name", None), dict(arguments))
+    defaults = {**get_anymail_setting("send_defaults", {}), **(own or {})}
+    return has_recipients([defaults, defaults.get("esp_extra")])
 
 
 def backends_behind(queue: str) -> List[str]:
