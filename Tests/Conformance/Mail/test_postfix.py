@@ -8,7 +8,9 @@ import pytest
 from api import Api
 from cluster import DEADLINE, Cluster, address, eventually
 from postfix import Postfix
-from postfix_policy import BY_SENDER, ask, settings, with_ports
+from postfix_policy import ask, settings
+
+BY_SENDER = "smtpd_restriction_classes"
 
 
 @pytest.fixture(scope="module", name="three")
@@ -38,13 +40,12 @@ def show(mail):
     print("", *(line for line in mail.log.splitlines() if "to=<" in line), sep="\n")
 
 
-@pytest.mark.parametrize("beginning", ["smtpd_recipient", "compatibility_level"])
 @pytest.mark.integration
-def test_refused_when_taken_and_dropped_when_queued(three, tmp_path, beginning):
+def test_refused_when_taken_and_dropped_when_queued(three, tmp_path):
     """Who opted out is refused at RCPT; who does while the mail waits gets nothing of it either."""
     gone, stays, leaves = address("gone"), address("stays"), address("leaves")
     opts_out(three, gone)
-    with Postfix(tmp_path, settings(three, beginning)) as mail:
+    with Postfix(tmp_path, settings(three)) as mail:
         refused = send(mail, gone, stays, leaves)
         assert list(refused) == [gone] and refused[gone][0] == 554, refused
         assert b"suppressed, " in refused[gone][1]
@@ -65,7 +66,7 @@ def test_both_ways_in_one_instance(three, tmp_path):
     person = address()
     link, = Api(three.node).links([person])
     box = link["headers"]["List-Unsubscribe"].partition("<mailto:")[2].partition("?")[0]
-    with Postfix(tmp_path, settings(three, "compatibility_level")) as mail:
+    with Postfix(tmp_path, settings(three)) as mail:
         assert not send(mail, person, sender=link["return_path"])
         eventually(lambda: mail.said(person, "deferred"), "the mail waits")
         assert not send(mail, box, sender=person, header="Subject: unsubscribe")
@@ -98,9 +99,10 @@ def test_a_sender_or_a_header_names_the_stream(three, tmp_path):
     """Who has stopped the news gets receipts from the same Postfix."""
     person = address()
     opts_out(three, person)
-    with Postfix(tmp_path / "senders", with_ports(three, BY_SENDER)) as mail:
-        assert send(mail, person, sender="a@news.example.com")[person][0] == 554
-        assert not send(mail, person, sender="a@shop.example.com")
+    with Postfix(tmp_path / "senders", settings(three, BY_SENDER)) as mail:
+        assert send(mail, person)[person][0] == 554
+        for sender in "orders@example.com", "login@example.com":
+            assert not send(mail, person, sender=sender)
 
     streams = tmp_path / "streams"
     front = f"header_checks = regexp:{streams}\n"
@@ -122,10 +124,10 @@ def test_waits_while_nobody_knows(three, tmp_path):
     """A node that is cut off delays mail at both doors, as one that is gone; then it goes out."""
     # Two, as Postfix remembers the one that it looked up last.
     people = [address(), address()]
-    with (Postfix(tmp_path / "both", settings(three, "compatibility_level")) as mail,
-          Postfix(tmp_path / "policy", with_ports(three, BY_SENDER)) as policy):
+    with (Postfix(tmp_path / "both", settings(three)) as mail,
+          Postfix(tmp_path / "policy", settings(three, BY_SENDER)) as policy):
         def refusal(server, to="reader@example.org"):
-            (code, text), = send(server, to, sender="a@news.example.com").values()
+            (code, text), = send(server, to).values()
             return f"{code} {text.decode()}"
 
         assert not send(mail, *people)
