@@ -7,10 +7,12 @@ from email import policy
 from email.message import EmailMessage
 
 import pytest
+import yaml
 
 from api import FORM, ONE_CLICK, Api, visit
 from cluster import Cluster, address, eventually, quell, raw
 from configured import Configured
+from journey import blocks, section
 from milter import OFFSET, PLACEHOLDER, MailServer, packet, parsed, port_of
 
 RULES = ("user Listmonk demo@marketing/news, header List-Id=Offers marketing/offers,"
@@ -101,6 +103,22 @@ def test_rules_and_headers_choose_the_topic(server, head, envelope, place):
     assert sent.mail["List-Id"] == f"<{place}.demo.m.example.com>"
     assert b"x-quell" not in sent.content.lower()
     assert (sent.sender == "") == (envelope.get("sender") == "")
+
+
+def test_the_rules_for_mailing_lists(tmp_path):
+    """A member who has left gets Mailman's notices, but no post and no other bulk mail."""
+    shown, = blocks(section("sending/milter.md", "Mailing lists"), "yaml")
+    rules = ",".join(yaml.safe_load(shown)["milter_rules"])
+    own, left = "List-Id: <news.lists.example.com>\n", address()
+    bulk, bounces = "Precedence: bulk\n", "news-bounces@lists.example.com"
+    with (Cluster(tmp_path / "dev", *FLAGS[:3], rules, *FLAGS[4:]) as one,
+          MailServer(port_of(one.node)) as server):
+        Api(one.node).suppress(left)
+        assert server.send(own + bulk + HELLO, left, sender=bounces).decision == "accept"
+        assert "no stream" in server.send(bulk + HELLO, left).decision
+        for target in "<mailto:news@lists.example.com>", "NO":
+            post = f"{own}{bulk}List-Post: {target}\n{HELLO}"
+            assert server.send(post, left, sender=bounces).decision == "discard"
 
 
 def test_the_applications_headers_are_replaced(pair, server):
