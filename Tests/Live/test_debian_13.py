@@ -44,6 +44,7 @@ def test_the_package_on_debian_13(tmp_path: Path, full: bool) -> None:
     steps = re.findall(r"(?m)^ +sudo (quell (?:restore|init) (?:.*\\\n)*.*)$", PLAYBOOK)[:2]
     script = "cd /srv; mkdir backups; mv one.qbk backups/quell-1.qbk; cp dev/keys/recovery.key .\n"
     script += "\n".join(steps).replace("n1.example.com", "127.0.0.1")
+    script = re.sub(r"--tls-\w+ \S+", "", script)
     script += SERVICE.format(port=free_block(), command=re.search("ExecStart=(.*)", UNIT)[1])
     assert re.search(r'"marks": ?\{"count": ?1\b', inside(system, "bash", "-euc", script))
     assert inside(system, "stat", "-c", "%U", "/etc/quell/keys/cluster.key") == "root\n"

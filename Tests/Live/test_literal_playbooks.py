@@ -1,7 +1,7 @@
 """The restore and disk replacement playbooks, each command run once and as it is printed.
 
-Only paths, hosts and node names are replaced, and the test stands in for systemd. Installing and
-downloading are left to test_debian_13.py and test_offsite.py.
+Only paths, hosts and node names are replaced, TLS is off, and the test stands in for systemd.
+Installing and downloading are left to test_debian_13.py and test_offsite.py.
 """
 
 import json
@@ -32,6 +32,7 @@ class Operator(Site):
             return eventually(lambda: is_heard(self.port(n, 1)), "the node listens")
         line = line.replace("$(date +%s)", str(int(time.time())))
         line = line.replace("--join n1.example.com", f"--join 127.0.0.1:{self.port(1, 3)}")
+        line = re.sub(r"--tls-\w+ \S+", "", line)
         line = re.sub(r"n\d\.example\.com", "127.0.0.1", line)
         line = re.sub(r"\b([nz])(\d)\b", lambda found: found[1] + str(
             self.names[subject if found[2] == "2" else int(found[2])]), line)

@@ -65,6 +65,7 @@ class Machine:
         text = re.sub("/var/lib/quell|/etc/quell",
                       lambda path: str(self.data if "var" in path[0] else self.etc), text)
         text = re.sub(r"--host \S+", "--host 127.0.0.1", text.removeprefix("sudo "))
+        text = re.sub(r"--tls-\w+ \S+", "", text)
         text = re.sub(r"--join \S+", f"--join {self.first.peer}", text)
         return text.replace("quell init", f"quell init --config {self.etc}/quell.yaml")
 
