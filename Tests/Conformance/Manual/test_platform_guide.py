@@ -77,7 +77,8 @@ def follow_the_guide(site: Installation) -> dict[str, object]:
     (site.folder / "unsubscribed.csv").write_text("email\nangry@example.com\n")
     (site.folder / "recovery.key").symlink_to(site.config.parent / "keys" / "recovery.key")
     printed = {}
-    for command, shown in steps("operating/platform.md"):
+    for line, shown in steps("operating/platform.md"):
+        command = line.removeprefix("(umask 077; ")
         if command.startswith("quell key add departure"):
             check_the_day(site, printed)
             api = set_up(site, "acme")
@@ -91,13 +92,14 @@ def follow_the_guide(site: Installation) -> dict[str, object]:
             # It exits with 2 until the node has finished.
             eventually(lambda typed=command: site.run(f"{typed} --yes").returncode == 0, "purged")
         elif "@web.key" in command or "@data.key" in command:
-            printed[command.split()[2]] = site.type(f"(unset QUELL_ADMIN_KEY; {command})", shown)
+            printed[command.split()[2]] = site.type(f"(unset QUELL_ADMIN_KEY; {line})", shown)
             site.node.wait_ready()
         elif " export " in command:
             done = site.run(command)
             assert done.returncode == 0 and "not name 1 suppressed recipient," in done.stderr, done
         else:
-            site.type(command, shown)
+            site.type(line, shown)
+    assert not [key.name for key in site.folder.glob("*.key") if key.stat().st_mode & 0o077]
     assert api.send("GET", "/v1/check").status == 401
     assert site.run("quell tenant restore acme").returncode != 0
     return before
