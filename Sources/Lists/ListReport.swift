@@ -404,6 +404,18 @@ extension ListOptions {
 }
 
 extension PeopleReader {
+    /// Signs that the list has opt-outs which its rows lack.
+    private var gaps: [String] {
+        var gaps: [String] = []
+        if hasMorePages {
+            gaps.append("the list is one page of several: it names a next page or a larger total")
+        }
+        if skippedEntries.count > 0 {
+            gaps.append("\(skippedEntries.words): \(CSVTable.skippedEntryWarning)")
+        }
+        return gaps
+    }
+
     /// The report on the rows so far.
     var report: ListReport {
         var report: ListReport = ListReport()
@@ -420,11 +432,12 @@ extension PeopleReader {
         report.warnings =
             guesses.compactMap { $0 } + states.conditionWarnings + states.scopeNotes.warnings
         report.warnings += states.lateLeaverWarnings
-        if hasMorePages {
-            report.warnings.append(
-                "the list is one page of several: it names a next page or a larger total. Make "
-                    + "sure that you also pass the other pages"
-            )
+        if !gaps.isEmpty, states.options.isStrict, !isAudience {
+            let lenient: String = states.options.namesParameters ? "`strict=false`" : "--no-strict"
+            let all: [String] = (report.doubt.map { [$0] } ?? []) + gaps
+            report.doubt = all.joined(separator: ". Also, ") + ". To accept that, pass \(lenient)"
+        } else {
+            report.warnings += gaps
         }
         func warn(_ tally: ListTally, _ text: String) {
             guard tally.count > 0 else { return }
@@ -445,7 +458,6 @@ extension PeopleReader {
             "the end date is not kept, even if it has passed, so the suppression is permanent. "
                 + "Only the reasons `soft_bounce` and `pause` expire"
         )
-        warn(skippedEntries, CSVTable.skippedEntryWarning)
         warn(
             widened,
             "stored for all streams, and not for the row's own stream and topic. To keep those, "

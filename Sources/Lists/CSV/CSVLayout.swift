@@ -62,7 +62,10 @@ struct CSVLayout: Sendable {
             start = table.rows[header].next
             line = table.rows[header].nextLine
             reading.headerLine = table.rows[header].line
-            skippedEntries = table.skippedEntries(throughLine: table.rows[header].line, in: sample)
+            // A header that the caller names, such as `user.login`, is no domain.
+            let isNamed: Bool = column.map { Int($0) == nil } ?? false
+            let last: Int = table.rows[header].line - (isNamed ? 1 : 0)
+            skippedEntries = table.skippedEntries(throughLine: last, in: sample)
         } else {
             start = table.rows[first].start
             line = table.rows[first].line

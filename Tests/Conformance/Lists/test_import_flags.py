@@ -67,8 +67,6 @@ def test_only_a_reason_blocks_an_essential_stream(cluster: Cluster, api: Api,
     ("email,reason\nLEFT,do not contact", "stream=*", "stops only marketing mail"),
     ("email,expires_at\nLEFT,2020-03-01", "stream=marketing", "end date is not kept"),
     ("email,do_not_contact\nLEFT,true", "stream=*", "stops only marketing mail"),
-    ("corp.example\nfirm.example\nLEFT", "stream=marketing", "2 rows, starting at line 1: skip"),
-    ("corp.example\nemail\nLEFT", "stream=marketing", "looks like an address or a domain"),
     (*FLAGGED["topics for all mail"][:2], "topics are not kept"),
     (*FLAGGED["topics for all mail in JSON"][:2], "topics are not kept"),
     (*FLAGGED["ignored streams for all mail"][:2], "topics are not kept"),
@@ -81,6 +79,22 @@ def test_a_warning(cluster: Cluster, api: Api, template: str, query: str, warnin
     answer = api.ok("POST", f"/v1/import?{query}", text, media_type="text/csv")
     for said in (printed, " ".join(answer["warnings"])):
         assert warning in said and "no effect" not in said
+
+
+@pytest.mark.parametrize("head, why", [
+    ("corp.example\nfirm.example", "2 rows, starting at line 1: skipped as a title"),
+    ("corp.example\nemail", "looks like an address or a domain")])
+def test_a_domain_is_no_title(cluster: Cluster, api: Api, head: str, why: str) -> None:
+    """The import stores the addresses and fails, because the domain would still get mail."""
+    first, second = address(), address()
+    words = ("import", "-", "--stream", "marketing")
+    assert why in run(cluster, *words, code=64, stdin=f"{head}\n{first}").stderr
+    answer = api.send("POST", "/v1/import?stream=marketing", f"{head}\n{second}",
+                      media_type="text/csv")
+    assert answer.status == 400 and why in answer.json()["detail"]
+    assert api.decision(first) == api.decision(second) == "deny"
+    assert why in run(cluster, *words, "--no-strict", stdin=f"{head}\n{first}").stderr
+    run(cluster, *words, "--column", "user.login", stdin=f"user.login\n{first}")
 
 
 def test_a_dry_run_in_the_body_is_refused(api: Api) -> None:

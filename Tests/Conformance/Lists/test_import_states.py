@@ -361,9 +361,17 @@ def test_what_is_no_list_is_refused(api, tmp_path, body, why):
     ({"NextToken": None, "has_more": False, "next": "", "total": 1}, False)])
 def test_one_page_of_several(api, around, is_partial):
     """The members around the rows show that the saved response is incomplete."""
-    text = json.dumps({"items": [{"email": address(), "next": "x"}], **around})
+    who = address()
+    text = json.dumps({"items": [{"email": who, "next": "x"}], **around})
     done = run(api, "import", "-", stdin=text)
+    assert (done.returncode, "one page" in done.stderr) == (64 * is_partial, is_partial), done
+    assert api.decision(who) == "deny"
+    done = run(api, "import", "-", "--no-strict", stdin=text)
     assert (done.returncode, "one page" in done.stderr) == (0, is_partial), done
+    for query, status in (("", 400 if is_partial else 200), ("&strict=false", 200)):
+        answer = api.send("POST", f"/v1/import?stream=marketing{query}", text,
+                          media_type="application/json")
+        assert answer.status == status, answer.body
 
 
 @pytest.mark.parametrize("number, time", [("45730", "00:00"), ("45730.75", "18:00")])
