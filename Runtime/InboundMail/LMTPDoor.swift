@@ -105,10 +105,11 @@ package final class InboundMailService: LMTPService {
         switch result {
         case .read(let reading):
             letters[exchange]?.reading = reading
-            let needsReview = waiting.recipients.contains { recipient in
-                reading.kind == .other && judge(reading, for: recipient).outcome == .review
+            if let cause: String = reviewCause(of: reading, to: waiting.recipients),
+                post(waiting.mail, exchange, .keepForReview(cause: cause))
+            {
+                return
             }
-            if needsReview, post(waiting.mail, exchange, .keepForReview) { return }
             act(on: reading, exchange, isKept: false)
         case .kept(let isKept):
             if waiting.reading == nil { countUnreadable(waiting) }
@@ -120,6 +121,21 @@ package final class InboundMailService: LMTPService {
                 answer(exchange, part, .later("the mail cannot be read now"))
             }
         }
+    }
+
+    /// Why a person must read a mail; nil if there is no need.
+    private func reviewCause(of reading: MailReading, to recipients: [[UInt8]]) -> String? {
+        guard reading.kind == .other || reading.kind == .stop else { return nil }
+        let outcomes: [MailOutcome?] = recipients.map { recipient in
+            let verdict: MailVerdict = judge(reading, for: recipient)
+            guard case .provisional(let likely) = verdict, knowsAllKeys else {
+                return verdict.outcome
+            }
+            return likely.outcome == .unproven ? .unproven : nil
+        }
+        if outcomes.contains(.review) { return "not-understood" }
+        // The folder must not delay an opt-out at another of the mail's recipients.
+        return outcomes.allSatisfy { $0 == .unproven } ? "unverified" : nil
     }
 
     private func countUnreadable(_ waiting: HandedMail) {
@@ -183,7 +199,7 @@ package final class InboundMailService: LMTPService {
         }
     }
 
-    /// Retries the mails that wait for a newer lease; none of them is of a kind that needs review.
+    /// Retries the mails that wait for a newer lease; none of them has the verdict `review`.
     package func resumeMails() {
         for (exchange, mail) in letters where mail.isAwaitingLease {
             if let reading = mail.reading { act(on: reading, exchange, isKept: false) }

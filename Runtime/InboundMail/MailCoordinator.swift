@@ -20,7 +20,7 @@ import Synchronization
 
 /// A task for the mail thread.
 struct MailOrder: Sendable {
-    enum Purpose { case read, keepForReview }
+    enum Purpose { case read, keepForReview(cause: String) }
 
     let door: LoopDoor
     let exchange: Exchange
@@ -60,7 +60,7 @@ package final class MailCoordinator: Sendable {
 
     /// Leaves a mail; false when too many wait.
     func post(_ order: MailOrder) -> Bool {
-        guard order.task == .read else { return postReview(order, cause: "not-understood") }
+        if case .keepForReview(let cause) = order.task { return postReview(order, cause: cause) }
         let (isTaken, isFirst) = content.withLock { content in
             guard Self.hasRoom(for: order, among: content.orders.map(\.owner)) else {
                 return (false, false)
@@ -151,7 +151,7 @@ package final class MailCoordinator: Sendable {
             return .kept(true)
         } catch {
             log.warning(
-                "inbound mail cannot be stored for review and stays queued on the mail server",
+                "inbound mail cannot be stored for review",
                 ["folder": review.path, "cause": error.text]
             )
             return .kept(false)

@@ -1,4 +1,4 @@
-// The Maildir that holds the mail which Quell could not understand, for a person to read.
+// The Maildir that holds the mail which Quell could not act on, for a person to read.
 //
 // The node acknowledges a message only after its file and the directory entry are on disk. Only
 // an erasure deletes a message. When the folder is full, the mail server keeps further ones.

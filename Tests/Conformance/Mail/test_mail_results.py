@@ -240,6 +240,19 @@ def test_a_mail_that_crashes_the_parser(node: Node) -> None:
     assert sum(b"X-Quell-Review: unreadable\nFrom: a:a:" in kept for kept in stored(node)) == 1
 
 
+@pytest.mark.parametrize("mailbox", ["marketing/news", "reply"])
+def test_an_unverified_request_is_kept(node: Node, mailbox: str) -> None:
+    """Its author may ignore the bounce, so a person must see it; an erasure deletes it."""
+    author = address()
+    mail = f"From: {author}\nSubject: Re: News\n\nunsubscribe\n"
+    assert hand(node, mail, f"{mailbox}@{DOMAIN}", sender=author) == [550]
+    assert sum(f"X-Quell-Review: unverified\n{mail}".encode() in one for one in stored(node)) == 1
+    assert not Api(node).marks(author)
+    count = len(stored(node))
+    Api(node).suppress(author, "*", "*", "erasure")
+    eventually(lambda: len(list(node.data.glob("review/new/*"))) == count - 1, "it is deleted")
+
+
 def test_an_erasure_deletes_its_authors_replies(fresh: Callable[..., Cluster]) -> None:
     """On a voter, a cache node and a node that was off; others' and later replies stay."""
     cluster = fresh("--mail-domain", DOMAIN, nodes=3, caches=1)
