@@ -28,9 +28,10 @@ public struct ClusterKeyFile: Sendable {
         self.keys = keys
     }
 
-    /// The text of the file with one key more; the oldest go where there are too many.
-    public func text(adding key: ClusterKey) -> String {
-        (keys + [key]).suffix(Limits.clusterKeysCount).map { $0.hex + "\n" }.joined()
+    /// The text of the file with one key more; nil if the file is full.
+    public func text(adding key: ClusterKey) -> String? {
+        guard keys.count < Limits.clusterKeysCount else { return nil }
+        return (keys + [key]).map { $0.hex + "\n" }.joined()
     }
 }
 

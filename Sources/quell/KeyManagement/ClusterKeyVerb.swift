@@ -51,7 +51,14 @@ struct ClusterKeyVerb: ParsableCommand {
                 )
             }
             let key = ClusterKey.random()
-            try Files.replace(path, Array(keys.text(adding: key).utf8), mode: about.st_mode & 0o777)
+            guard let text: String = keys.text(adding: key) else {
+                throw Failure(
+                    .configuration,
+                    "FILE: already has \(keys.keys.count) keys; delete the lines before the key "
+                        + "in use, once every node has run with that key"
+                )
+            }
+            try Files.replace(path, Array(text.utf8), mode: about.st_mode & 0o777)
             // Written by root, it must stay readable for the node.
             if unsafe chown(path, about.st_uid, about.st_gid) != 0 {
                 note("note: you now own the file; make sure that the node can still read it")

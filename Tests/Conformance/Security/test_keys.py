@@ -220,6 +220,17 @@ def own_files(cluster, tmp_path):
     return files
 
 
+def test_a_full_key_file_loses_no_key(tmp_path):
+    """Its first line may be the key in use."""
+    file, text = tmp_path / "cluster.key", "".join(f"{n:064x}\n" for n in range(1, 15))
+    file.write_text(text)
+    file.chmod(0o600)
+    assert quell("cluster-key", "add", file).returncode == 0
+    done = quell("cluster-key", "add", file)
+    assert done.returncode == 78 and "already has 15 keys" in done.stderr, done
+    assert file.read_text().startswith(text) and len(file.read_text().split()) == 15
+
+
 def test_the_cluster_key_changes(fresh, tmp_path):
     """With a cache node, a voter that is off, a peer that has only the old key, and a joiner."""
     three = fresh(nodes=3, caches=1)
