@@ -17,9 +17,8 @@ struct Export: ParsableCommand {
             node fails during the export, the command resumes on the next node. Exit code 0 means \
             that the export has every opt-out that was durable when the command started.
 
-            A node that cannot reach a majority of voters refuses to export (exit code 69), unless \
-            you pass --allow-stale. A restored cluster that waits for `quell recover accept` \
-            exports with a warning.
+            A node that cannot reach a majority of voters, or waits for `quell recover accept`, \
+            refuses to export (exit code 69). With --allow-stale, it exports what it has.
 
             With --addresses, the command finds the addresses of the active suppressions in your \
             own list, writes them as CSV, and counts the recipients that the list lacks. The key \

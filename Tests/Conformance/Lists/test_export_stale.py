@@ -32,7 +32,7 @@ def test_a_node_that_is_cut_off_refuses(fresh):
     assert "cannot confirm that it is up to date" in stale.stderr
 
 
-def test_a_restored_node_exports_with_a_warning(fresh, tmp_path):
+def test_a_restored_node_exports_only_on_request(fresh, tmp_path):
     """The operator may need its records before `quell recover accept`."""
     one = fresh()
     Api(one.node).suppress(address())
