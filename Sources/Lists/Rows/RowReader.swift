@@ -71,8 +71,8 @@ struct RowReader: Sendable {
             if states.needsSurvey || states.isChosen || options.isStrict && options.isAudience {
                 states = scout(sample, from: start, isWhole: isWhole).people?.states ?? states
                 let foresight: ListForesight = states.foresight(isWhole: isWhole)
-                csv?.people.states.foresight = foresight
-                json?.people.states.foresight = foresight
+                csv?.people.states.foresee(foresight)
+                json?.people.states.foresee(foresight)
             }
             if let refusal = states.refusal(isWhole: isWhole) { throw refusal }
         }

@@ -158,6 +158,12 @@ struct ListStates: Sendable {
         (rowsCount, silentCount, openCount, unselectedCount, unmarked) = (0, 0, 0, 0, (0, 0))
     }
 
+    /// Takes what a look ahead has found; a column that is no longer read stops counting.
+    mutating func foresee(_ found: ListForesight) {
+        foresight = found
+        active = active.filter(reads)
+    }
+
     /// Counts rows that hold nothing but an address.
     mutating func addPlain(_ count: Int) {
         rowsCount += count

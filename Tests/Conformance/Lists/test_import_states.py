@@ -374,6 +374,15 @@ def test_one_page_of_several(api, around, is_partial):
         assert answer.status == status, answer.body
 
 
+@pytest.mark.parametrize("count", [1, 1_500])
+def test_a_flag_in_every_row_is_no_doubt(api, count):
+    """It divides no rows, over HTTP as for the command."""
+    rows = [{"email": address(), "imported": True} for _ in range(count)]
+    for text in (json.dumps(rows), "\n".join(map(json.dumps, rows))):
+        assert post(api, text).status == 200
+        assert run(api, "import", "-", stdin=text).returncode == 0
+
+
 @pytest.mark.parametrize("number, time", [("45730", "00:00"), ("45730.75", "18:00")])
 def test_day_numbers_are_dates(api, number, time):
     """A spreadsheet writes them once a column has lost its format."""
