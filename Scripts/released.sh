@@ -41,5 +41,6 @@ make setup FOR=test-integration
 [[ -x .build-quick/debug/worker ]] || swift build --scratch-path .build-quick --product worker
 # The tests start this tree's nodes, so they take the upgrade steps: the flag's name, and a rule's
 # `classes`.
-git grep -lz -e --loops HEAD -- Tests | cut -z -d : -f 2- | xargs -0 sed -i 's/--loops/--worker-threads/g'
+git grep -lz -e --loops HEAD -- Tests | cut -z -d : -f 2- |
+    xargs -0 sed -i 's/--loops/--worker-threads/g'
 sed -i 's/"requires: /"classes: [marketing, transactional]\\nrequires: /' Tests/Support/rules.py

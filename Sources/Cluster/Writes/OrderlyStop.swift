@@ -36,7 +36,7 @@ public struct OrderlyStop: Sendable {
         self.bugs = bugs
     }
 
-    /// Whether waiting longer would make no write more durable, and the witness file no more complete.
+    /// Whether waiting longer would make no write more durable, and add none to the witness file.
     public var mayExit: Bool {
         let needsPeers: Bool = isWitnessBehind || owedCount > 0 && !bugs.has(.stopLeavesOwed)
         return waitingCount == 0 && !(needsPeers && hasPeers)
