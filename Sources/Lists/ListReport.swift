@@ -408,7 +408,7 @@ extension PeopleReader {
     private var gaps: [String] {
         var gaps: [String] = []
         if hasMorePages {
-            gaps.append("the list is one page of several: it names a next page or a larger total")
+            gaps.append("the list may be one page of several: it names a next page or more rows")
         }
         if skippedEntries.count > 0 {
             gaps.append("\(skippedEntries.words): \(CSVTable.skippedEntryWarning)")

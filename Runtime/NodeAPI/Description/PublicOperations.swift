@@ -406,7 +406,11 @@ extension Operation {
                 "`true` skips contacts who have never subscribed, and `false` suppresses "
                     + "them. Without the parameter, their rows are doubtful."
             ),
-            Parameter("strict", .flag, "`false` guesses what a doubtful column means."),
+            Parameter(
+                "strict",
+                .flag,
+                "`false` guesses what a doubtful column means, and accepts an incomplete list."
+            ),
             Parameter("charset", .text, "The encoding of a list that is not UTF-8 or UTF-16."),
             Parameter("stream_column", .text, "The column of each row's stream, or `none`."),
             Parameter("topic_column", .text, "The column of each row's topic, or `none`."),

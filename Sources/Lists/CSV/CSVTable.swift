@@ -139,7 +139,9 @@ struct CSVTable {
                 // Among several names, `contact.city` is a path.
                 let mayBeDomain: Bool = row.line < header || row.fields.count == 1
                 let labels: [Substring] = cell.split(separator: ".")
-                let hasDomain: Bool = labels.count > 1 && labels.last?.first?.isLetter == true
+                let ending: String = labels.last?.lowercased() ?? ""
+                let isFile: Bool = ["csv", "tsv", "txt", "xls", "xlsx"].contains(ending)
+                let hasDomain: Bool = labels.count > 1 && ending.first?.isLetter == true && !isFile
                 if hasDomain, mayBeDomain || cell.contains("@"), !cell.contains(" ") {
                     hasEntry = true
                 }

@@ -44,7 +44,7 @@ struct RowChoiceOptions: ParsableArguments {
     @Flag(
         name: .long,
         inversion: .prefixedNo,
-        help: "Fail if a doubtful column could change the result, instead of guessing and warning."
+        help: "Fail if a column is doubtful or an imported list looks incomplete, instead of warning."
     )
     var strict: Bool = true
     @Option(

@@ -94,6 +94,7 @@ def test_a_domain_is_no_title(cluster: Cluster, api: Api, head: str, why: str) -
     assert answer.status == 400 and why in answer.json()["detail"]
     assert api.decision(first) == api.decision(second) == "deny"
     assert why in run(cluster, *words, "--no-strict", stdin=f"{head}\n{first}").stderr
+    run(cluster, *words, stdin=f"Unsubscribes.CSV\nemail\n{first}")
     run(cluster, *words, "--column", "user.login", stdin=f"user.login\n{first}")
 
 
