@@ -135,7 +135,7 @@ package final class InboundMailService: LMTPService {
         }
         if outcomes.contains(.review) { return "not-understood" }
         // The folder must not delay an opt-out at another of the mail's recipients.
-        return outcomes.allSatisfy { $0 == .unproven } ? "unverified" : nil
+        return outcomes.contains(.unproven) && !outcomes.contains(.optOut) ? "unverified" : nil
     }
 
     private func countUnreadable(_ waiting: HandedMail) {
