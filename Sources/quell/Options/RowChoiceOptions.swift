@@ -44,7 +44,7 @@ struct RowChoiceOptions: ParsableArguments {
     @Flag(
         name: .long,
         inversion: .prefixedNo,
-        help: "Fail if a column is doubtful or an imported list looks incomplete, instead of warning."
+        help: "Fail instead of warning if a column is doubtful or an import looks incomplete."
     )
     var strict: Bool = true
     @Option(
