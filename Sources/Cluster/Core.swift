@@ -286,6 +286,8 @@ public struct Core: Sendable {
         case .leaseWanted:
             leaseWantedNanos = now.bootNanos
             pursueLease(now: now, into: &effects)
+        case .exiting:
+            if !hasFailed { for node in spread.holders { sayHeld(to: node, into: &effects) } }
         case .linked(let peer): linked(peer, into: &effects)
         case .unlinked(let node):
             dark?.left(node)

@@ -219,6 +219,8 @@ public enum Event: Equatable, Sendable {
     case acknowledgedLocally(OwnNote)
     /// A request waits for a lease that is newer than this moment.
     case leaseWanted
+    /// The node is about to close its peer connections and exit (OrderlyStop.swift).
+    case exiting
 }
 
 /// Why a write was not acknowledged.

@@ -51,6 +51,39 @@ private struct Start {
         #expect((start.hearing.upheld == nil) == hasWrite)
     }
 
+    @Test("the last voter to stop knows which writes a majority has", arguments: [3, 5])
+    func lastToStop(count: Int) {
+        var cluster: Assembly = trio(count, voters: count)
+        let last: Int = count / 2
+        for n in last + 1..<count { cluster.stop(n) }
+        cluster.drops = { _, _, message in
+            switch message {
+            case .ask, .heldHash: true
+            default: false
+            }
+        }
+        cluster.write(0, 1, optOut(1))
+        cluster.run(millis: 200)
+        let written: HeldSet = cluster.members[0].core.durable
+        #expect(!cluster.members[last].core.durable.isSuperset(of: written))
+        for n in 0..<last {
+            cluster.step(n, .exiting)
+            cluster.stop(n)
+        }
+        #expect(cluster.members[last].core.durable.isSuperset(of: written))
+    }
+
+    @Test("without a lease, a stopping node only extends a file that it has read")
+    func stopWithoutLease() {
+        var start: Start = Start(keeping: [0, 1, 2])
+        #expect(!start.decision.listsAtStop(hasLease: true))
+        start.run(reading: .listing(start.list))
+        #expect(start.decision.listsAtStop(hasLease: false))
+        start.run(reading: .foreign)
+        #expect(!start.decision.listsAtStop(hasLease: false))
+        #expect(start.decision.listsAtStop(hasLease: true))
+    }
+
     @Test("answers from before the file was read prove no loss")
     func earlierAnswers() {
         var start: Start = Start(keeping: [])

@@ -165,6 +165,7 @@ final class NodeLoop: Turn {
     private(set) lazy var upgrade: UpgradeDriver = UpgradeDriver(on: self)
     private var drained: Set<Int> = []
     private var stopDeadline: StopDeadline?
+    private var isClosingPeers: Bool = false
     private var lastTickNanos: UInt64 = 0
     /// Why the node must end; nil while it is well.
     private(set) var ending: Ending?
@@ -896,13 +897,23 @@ final class NodeLoop: Turn {
     private func finishIfDrained() {
         guard ending != nil, loop.turn != nil else { return }
         guard drained.count == doors.count, admin?.isDrained ?? true else { return }
+        if isClosingPeers {
+            if peers.isDrained { finish() }
+            return
+        }
         let stop = OrderlyStop(
             waitingCount: waiters.count,
             owedCount: holders?.owedCount ?? owedCount,
             isWitnessBehind: witnesses.file?.isBehindAtStop() ?? false,
             hasPeers: ending == .signal && (holders?.isLinked ?? !peers.peers.isEmpty)
         )
-        if stop.mayExit { finish() }
+        guard stop.mayExit else { return }
+        guard ending == .signal, !peers.peers.isEmpty else { return finish() }
+        // Closing at once could reset a connection before the peer has read the last message.
+        isClosingPeers = true
+        step(.exiting)
+        peers.drain()
+        peers.flush()
     }
 
     private func finish() {

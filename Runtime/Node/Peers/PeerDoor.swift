@@ -264,6 +264,9 @@ final class PeerDoor: PeerService {
         siteServer?.drain()
     }
 
+    /// Whether every connection of the peer port has closed after `drain`.
+    var isDrained: Bool { server?.isDrained ?? true }
+
     func close() {
         server?.close()
         (server, siteServer) = (nil, nil)

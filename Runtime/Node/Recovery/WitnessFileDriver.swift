@@ -95,7 +95,8 @@ final class WitnessFileDriver {
     }
 
     private var canTestify: Bool {
-        node.lease.current.asOfNanos != nil && node.witnesses.hearing.isQuiet
+        decision.listsAtStop(hasLease: node.lease.current.asOfNanos != nil)
+            && node.witnesses.hearing.isQuiet
     }
 
     /// What is wrong with the file, and the next step.

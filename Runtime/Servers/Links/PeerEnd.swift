@@ -68,3 +68,16 @@ public enum PeerFarewell: UInt8, Hashable, Sendable {
     /// A cause that only a newer version knows.
     case unknown = 255
 }
+
+extension PeerFarewell: CustomStringConvertible {
+    /// The word for the log.
+    public var description: String {
+        switch self {
+        case .leaving: "leaving"
+        case .duplicate: "duplicate"
+        case .cloned: "cloned"
+        case .evicted: "evicted"
+        case .unknown: "unknown"
+        }
+    }
+}

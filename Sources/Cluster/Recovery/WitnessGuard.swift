@@ -86,6 +86,16 @@ package struct WitnessGuard: Sendable {
     /// Ends the wait, because an operator has started a recovery since the node started.
     package mutating func release() { isWaiting = false }
 
+    /// Whether a stopping node adds its last writes to the file.
+    ///
+    /// A voter stores opt-outs without a lease too, as just after a start or a change of voters. It
+    /// then extends a file that it has read, but neither creates one nor sets one aside.
+    package func listsAtStop(hasLease: Bool) -> Bool {
+        guard !isWaiting, unmet == nil else { return false }
+        if case .listing = reading { return true }
+        return hasLease
+    }
+
     /// The list that replaces the file as it was last judged; nil if the file must stay as it is.
     package func replacement(adding durable: Testimony) -> Testimony? {
         guard !isWaiting, unmet == nil else { return nil }

@@ -4,7 +4,9 @@
 // in progress has its response and the voters have every write that it acknowledged.
 // A node with a witness file also waits to hear that a majority has the writes that it holds, which
 // takes one round of lease requests. Otherwise only the node that took the last opt-out would list
-// it, and the other voters could serve an old copy without it. `StopDeadline` limits the wait.
+// it, and the other voters could serve an old copy without it. The peers may be stopping too, and
+// cannot ask a node that has exited, so its last message lists its writes (`Event.exiting`).
+// `StopDeadline` limits the wait.
 
 /// The state of a node that is stopping.
 public struct OrderlyStop: Sendable {

@@ -2,6 +2,7 @@
 
 import shutil
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -41,20 +42,26 @@ def serve(site: Site, *nodes: int) -> None:
         site.prints(n, "allow", "check", *GRACE)
 
 
-def lose_the_last_opt_out(site: Site, *nodes: int) -> None:
-    """Stops the nodes and puts an old copy back. Files keep their inodes, as in a disk snapshot."""
+@contextmanager
+def rolled_back(site: Site, *nodes: int) -> Iterator[None]:
+    """Stops the nodes, and undoes the block's writes. Files keep their inodes, as in a snapshot."""
     def files() -> list[Path]:
         return [path for n in nodes for path in (site.home(n) / "quell-data").rglob("*")
                 if path.is_file()]
     stop(site, *nodes)
     copy = {path: path.read_bytes() for path in files()}
-    serve(site, *nodes)
-    site.succeeds(1, "suppress", *LATE)
-    stop(site, *nodes)
+    yield
     for path in set(files()) - copy.keys():
         path.unlink()
     for path, content in copy.items():
         path.write_bytes(content)
+
+
+def lose_the_last_opt_out(site: Site, *nodes: int) -> None:
+    with rolled_back(site, *nodes):
+        serve(site, *nodes)
+        site.succeeds(1, "suppress", *LATE)
+        stop(site, *nodes)
 
 
 def return_to_an_old_copy(site: Site, *nodes: int) -> None:
@@ -119,10 +126,7 @@ def test_three_voters(site: Site) -> None:
     return_to_an_old_copy(site, 1, 2, 3)
 
 
-def test_without_the_voter_that_took_the_opt_out(site: Site) -> None:
-    """The other two are a majority, so one of them must have noted it while it stopped."""
-    site.grow()
-    lose_the_last_opt_out(site, 1, 2, 3)
+def fail_closed_without_n1(site: Site) -> None:
     for n in 2, 3:
         site.start(n)
 
@@ -131,3 +135,34 @@ def test_without_the_voter_that_took_the_opt_out(site: Site) -> None:
         return any("lists writes that the node lacks" in site.run([n], "doctor").stdout
                    for n in (2, 3))
     eventually(has_noticed, "the loss is reported", every=0.2)
+
+
+def test_without_the_voter_that_took_the_opt_out(site: Site) -> None:
+    """The other two are a majority, so one of them must have noted it while it stopped."""
+    site.grow()
+    lose_the_last_opt_out(site, 1, 2, 3)
+    fail_closed_without_n1(site)
+
+
+def test_the_voter_that_took_the_opt_out_exits_first(site: Site) -> None:
+    """With n3 off, only n1 can tell n2 that a majority has the opt-out."""
+    site.grow()
+    with rolled_back(site, 1, 2, 3):
+        serve(site, 1, 2)
+        site.succeeds(1, "suppress", *LATE)
+        stop(site, 1)
+        stop(site, 2)
+    fail_closed_without_n1(site)
+
+
+def test_an_opt_out_that_was_stored_without_a_lease(site: Site) -> None:
+    """With n3 off and n1's file missing, n1 and n2 are a majority that confirms no lease."""
+    site.grow()
+    with rolled_back(site, 1, 2, 3):
+        witness(site, 1).unlink()
+        for n in 1, 2:
+            site.start(n)
+        site.prints(1, '"quorum"', "suppress", *LATE, "--json")
+        assert "unknown" in site.run([2], "check", *GRACE).stdout
+        stop(site, 1, 2)
+    fail_closed_without_n1(site)
