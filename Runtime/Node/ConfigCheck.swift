@@ -97,7 +97,8 @@ extension Node {
                 let days: Int = Int(max(0, left) / 86_400)
                 if days < warningDays {
                     let path: String = certificate.file.path
-                    warnings.append("\(path): the certificate ends in \(days) days: renew it")
+                    let span: String = days == 1 ? "1 day" : "\(days) days"
+                    warnings.append("\(path): the certificate ends in \(span): renew it")
                 }
                 continue
             }

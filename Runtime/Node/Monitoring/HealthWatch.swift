@@ -308,8 +308,9 @@ final class HealthWatch {
         for (path, expiry) in expiries.sorted(by: { $0.key < $1.key })
         where expiry - seconds < Int64(AdminAPI.Limits.expiryWarningMillis / 1_000) {
             let isOver: Bool = expiry < seconds
+            let days: Int = Int((expiry - seconds) / 86_400)
             let when: String =
-                isOver ? "has expired" : "expires in \((expiry - seconds) / 86_400) days"
+                isOver ? "has expired" : "expires in \(days) day\(days == 1 ? "" : "s")"
             let problem: String = "a certificate in \(path) on \(name) \(when)"
             add(isOver ? .bad : .warning, "certificate", problem, "renew it, and run \(check)")
         }

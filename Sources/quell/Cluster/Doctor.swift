@@ -238,7 +238,8 @@ enum CertificateCheck {
             return [.unseen("the certificate of \(address): \(error.description)")]
         }
         guard let days, days < fewDays else { return [] }
-        return [.warning("the certificate of \(address) ends in \(days) days: renew it")]
+        let left: String = Terminal.count(days, "day")
+        return [.warning("the certificate of \(address) ends in \(left): renew it")]
     }
 }
 

@@ -33,7 +33,7 @@ struct RetentionVerb: ParsableCommand {
         let tenant: String = try options.name()
         let changes: [(reason: String, days: Int?)] = try rules.map(RetentionVerb.rule)
         let limits: [String] = changes.compactMap { rule in
-            rule.days.map { "\(rule.reason) after \($0) days" }
+            rule.days.map { "\(rule.reason) after \(Terminal.count($0, "day"))" }
         }
         if !limits.isEmpty {
             try confirmation.require(
@@ -55,7 +55,7 @@ struct RetentionVerb: ParsableCommand {
         }
         let empty: String = "\(tenant) has no retention periods."
         options.register.list(kept, ["Reason", "History kept for"], empty: empty) { row, table in
-            table.add([row.reason, "\(row.days) days"])
+            table.add([row.reason, Terminal.count(row.days, "day")])
         }
         guard !options.register.json else { return }
         print("History without a retention period is kept until the recipient is erased.")

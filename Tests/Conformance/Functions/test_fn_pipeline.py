@@ -279,7 +279,7 @@ def test_certificates_are_checked(cluster, proxy, tmp_path):
     looked = quell("doctor", env={
         "QUELL_ADMIN_URL": f"https://localhost:{proxy.port}", "QUELL_ADMIN_KEY": cluster.admin_key,
         "SSL_CERT_FILE": str(proxy.certificate)})
-    assert f"localhost:{proxy.port} ends in 1 days: renew it" in looked.stdout, looked
+    assert f"localhost:{proxy.port} ends in 1 day: renew it" in looked.stdout, looked
     code, words = said(proxy.port, trusted="/dev/null")
     assert code == 78 and re.search("certificate is refused: self.signed", words), words
     code, words = said(proxy.port, host="127.0.0.1")
