@@ -52,7 +52,9 @@ class Installation:
         done = quell("init", "--config", self.config, "--public-url", f"http://{http}")
         assert done.returncode == 0, done
         self.admin_key = (self.config.parent / "keys" / "admin.key").read_text().strip()
-        self.admin = f"QUELL_ADMIN_URL={admin} QUELL_ADMIN_KEY={self.admin_key}"
+        deployer_key = (self.config.parent / "keys" / "deployer.key").read_text().strip()
+        self.admin = (f"QUELL_ADMIN_URL={admin} QUELL_ADMIN_KEY={self.admin_key} "
+                      f"QUELL_DEPLOYER_KEY={deployer_key}")
         self.replacements = {
             "127.0.0.1:8100": http, "127.0.0.1:8101": admin,
             **{f"https://n{number}.example.com:8100": http for number in (1, 2, 3)},

@@ -41,7 +41,15 @@ struct Target: ParsableArguments {
     private static let libraryKey: String = "QUELL_KEY"
 
     /// The file that is looked into when no variable names a node.
-    var clusterPath: String { cluster ?? Target.localPath }
+    private var clusterPath: String { cluster ?? Target.localPath }
+
+    /// The directory in which a command looks for a key that no flag or variable names.
+    var keysFolder: String {
+        let isInstalled: Bool = (try? selected(isAdmin: true))?.source == Target.installed
+        let beside: String = isInstalled ? InstalledNode.configuration : clusterPath
+        return URL(filePath: beside).deletingLastPathComponent().appending(path: "keys")
+            .path(percentEncoded: false)
+    }
 
     /// The cluster of `quell dev`, if admin commands go to it.
     var devCluster: ClusterFile? {

@@ -7,8 +7,9 @@ import shutil
 import pytest
 
 from api import Api
-from cluster import Cluster, address, call, eventually, quell
+from cluster import BINARY, Cluster, address, call, eventually, quell
 from fn import CACHE, activation, admin, edit, unpacked
+from private_etc import run_installed
 from scripts import deploy, example, needs_engine, project, run
 
 pytestmark = needs_engine
@@ -52,6 +53,18 @@ def test_fn_dev_uses_only_the_local_cluster(one, tmp_path):
     others = {**env, "QUELL_ADMIN_KEY": "qa_" + "0" * 43, "QUELL_DEPLOYER_KEY": "1" * 64}
     done = quell(*words, env=others, cwd=tmp_path)
     assert "draft" in active(one), done
+
+
+def test_a_deploy_on_the_node_uses_its_deployer_key(one, tmp_path):
+    """The key is where `quell init` wrote it, until the operator moves it off the node."""
+    folder = project(tmp_path, "installed", 'export default { fetch: () => new Response("ok") };')
+    shutil.copytree(one.dir / "keys", tmp_path / "keys")
+    (tmp_path / "quell.yaml").write_text(f"base_port: {one.node.http.split(':')[1]}\n")
+    done = run_installed(tmp_path, BINARY, "fn", "deploy", folder)
+    assert done.returncode == 0 and "installed" in active(one), done
+    (tmp_path / "keys" / "deployer.key").unlink()
+    done = run_installed(tmp_path, BINARY, "fn", "deploy", folder)
+    assert done.returncode == 78 and "set QUELL_DEPLOYER_KEY" in done.stderr, done
 
 
 def test_a_rule_needs_a_tenant_in_a_tenants_context(one, tmp_path):

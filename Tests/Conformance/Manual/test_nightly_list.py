@@ -67,7 +67,7 @@ def deploy_a_block_list(site: Installation) -> None:
     (lists / "domains.txt").write_text(
         "com.ar\nedu.pl\nco.id\nburner.com.ar\nhost.example\nburner.host.example\ntmp.de\n")
     (lists / "exceptions.txt").write_text("host.example\n")
-    site.type(f"{deploy} --deployer-key /etc/quell/keys/deployer.key")
+    site.type(deploy)
     expected = {"a@firm.com.ar": "allow", "a@cs.uni.edu.pl": "allow", "a@shop.co.id": "allow",
                 "a@club.host.example": "allow", "a@mx.burner.com.ar": "deny", "a@co.id": "deny",
                 "a@burner.host.example": "deny", "a@mx.tmp.de": "deny"}

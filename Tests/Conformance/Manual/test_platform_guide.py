@@ -72,7 +72,6 @@ def check_the_day(site: Installation, printed: dict[str, str]) -> None:
 def follow_the_guide(site: Installation) -> dict[str, object]:
     """Runs every command of the page; returns the answers from before the departure."""
     site.become_admin()
-    site.type("export QUELL_DEPLOYER_KEY=/etc/quell/keys/deployer.key")
     (site.folder / "customers.csv").write_text("\n".join(["email", *LISTED]))
     (site.folder / "unsubscribed.csv").write_text("email\nangry@example.com\n")
     (site.folder / "recovery.key").symlink_to(site.config.parent / "keys" / "recovery.key")

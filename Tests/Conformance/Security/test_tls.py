@@ -16,6 +16,7 @@ from cluster import (
     BINARY, DEADLINE, ROOT, address, background, call, eventually, exchange, quell, raw)
 from configured import ACME, ADMIN, CHECK, HTTP, METRICS, RESP, Configured
 from installing import libraries
+from private_etc import run_installed
 from quell_client import Cache, Client, QuellError
 
 
@@ -432,15 +433,8 @@ def test_key_update(secure, root):
 
 def test_commands_on_the_node_need_no_flags(secure, root, issued, tmp_path):
     """Root's commands trust the certificate that /etc/quell/quell.yaml names, and only that."""
-    script = 'mount -t tmpfs none /etc && ln -s "$0" /etc/quell && exec "$@"'
-
     def run(*command):
-        return subprocess.run(
-            ["unshare", "--mount", "sh", "-c", script, tmp_path, *command], cwd="/",
-            env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=DEADLINE,
-            check=False)
-    if run("true").returncode != 0:
-        pytest.skip("a private /etc needs root and mount namespaces")
+        return run_installed(tmp_path, *command)
     (tmp_path / "keys").symlink_to(secure.folder / "keys")
     # 0.0.0.0 is called at 127.0.0.1; `::ffff:127.0.0.1` is the same node under a name that its
     # certificate lacks.

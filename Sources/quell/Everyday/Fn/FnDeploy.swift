@@ -21,7 +21,7 @@ struct DeployOptions: ParsableArguments {
         name: .long,
         help: """
             File with the deployer key; - reads standard input. (default: QUELL_DEPLOYER_KEY, else \
-            keys/deployer.key next to cluster.json)
+            keys/deployer.key next to cluster.json or to the installed node's quell.yaml)
             """
     )
     var deployerKey: String?
@@ -34,10 +34,15 @@ struct DeployOptions: ParsableArguments {
         if deployerKey == nil, let named, FunctionProject.publicKey(of: Array(named.utf8)) != nil {
             return Array(named.utf8)
         }
-        let path =
-            deployerKey ?? named
-            ?? URL(filePath: target.clusterPath).deletingLastPathComponent()
-            .appending(path: "keys/deployer.key").path(percentEncoded: false)
+        let given: String? = deployerKey ?? named
+        let path: String = given ?? target.keysFolder + "/deployer.key"
+        guard given != nil || FileManager.default.fileExists(atPath: path) else {
+            throw Failure(
+                .configuration,
+                "no deployer key; pass --deployer-key FILE, or set \(variable). `quell init` "
+                    + "created the first one as deployer.key, beside admin.key"
+            )
+        }
         let place = deployerKey == nil && named != nil ? variable : "--deployer-key"
         let text = try Given.keyFile(path, in: place)
         guard FunctionProject.publicKey(of: text) != nil else {
