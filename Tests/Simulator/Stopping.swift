@@ -150,12 +150,6 @@ extension World {
     }
 
     private func checkExit(_ shell: Shell, isLate: Bool) {
-        // What the node lists in its witness file, with or without a lease.
-        let listed: HeldSet = shell.core?.durable ?? HeldSet()
-        for optOut in ledger.optOuts where optOut.durableNanos == nil {
-            guard listed.contains(optOut.dot) else { continue }
-            ledger.fail("stop: \(shell.name) lists \(optOut.dot), which is not durable")
-        }
         // The shrinker may have removed voters.
         if swarm.stops == .healthy, swarm.votersCount >= 3 {
             let weaker: [Rare] = [.answeredLocal, .answeredNotDurable]

@@ -177,10 +177,9 @@ extension World {
             let lack = upheld.testimony.durable.subtracting(core.visible)
             ledger.fail("witness: \(shell.name) upholds that \(lack.words) was lost")
         }
-        if core.lease.asOfNanos != nil {
-            let said = Testimony(era: era, millis: 0, durable: core.durable)
-            witness = witness?.joined(said) ?? said
-        }
+        // Also without a lease, because a node may stop at any moment (`listsAtStop`).
+        let said = Testimony(era: era, millis: 0, durable: core.durable)
+        witness = witness?.joined(said) ?? said
         guard let witness, shell.hearing.isQuiet else { return }
         shell.hearing.hear(witness, from: .file, nowNanos: shell.instant(now).bootNanos + 1)
     }
