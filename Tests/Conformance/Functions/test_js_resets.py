@@ -21,7 +21,8 @@ SCRIBBLER = """
       if (action === "loop") for (let next = at; ; next += 1021) table[next % 100000]++;
       let sum = 0;
       if (action === "sum") {
-        for (const word of table) sum = (sum * 31 + word) >>> 0;
+        // A loop over the table would take most of the deadline on a slow machine.
+        sum = new Uint32Array(await crypto.subtle.digest("SHA-256", table))[0];
         for (const person of people) sum += person.name.length;
       }
       return new Response(`[${calls++} ${sum}]`);
