@@ -901,6 +901,8 @@ final class NodeLoop: Turn {
             if peers.isDrained { finish() }
             return
         }
+        // A node that has only just started may have stored an opt-out before it judged its file.
+        witnesses.judgeAccusations()
         let stop = OrderlyStop(
             waitingCount: waiters.count,
             owedCount: holders?.owedCount ?? owedCount,
