@@ -33,6 +33,13 @@ def since(first_format):
             for name, number in formats.items() if number >= first_format]
 
 
+def once_per_format(first_format):
+    """As `since`, but a sample whose other files repeat those of another sample is `slow`."""
+    repeats = {"0.7.0-format8", *KILLED}
+    return [pytest.param(*one.values, marks=[*one.marks, pytest.mark.slow])
+            if one.values[0] in repeats else one for one in since(first_format)]
+
+
 def described(directory, told, flags=()):
     """A cluster.json for unpacked directories: their voters on free ports."""
     base = free_block(3)

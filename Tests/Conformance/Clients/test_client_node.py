@@ -42,6 +42,7 @@ def test_import_and_require_give_the_same_classes(project: Project) -> None:
     assert names == {"quell-client", "nodemailer"}
 
 
+@pytest.mark.slow
 def test_install_from_a_git_url(tmp_path: Path) -> None:
     """npm builds the package with TypeScript and Node's types, from a registry on loopback."""
     outer, inner = (json.loads((folder / "package.json").read_text())

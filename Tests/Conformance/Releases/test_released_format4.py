@@ -9,10 +9,10 @@ import pytest
 from api import Api, one_click
 from cluster import call, eventually, quell
 from fn import admin, fn
-from samples import since, upgraded
+from samples import once_per_format, upgraded
 
 
-@pytest.fixture(scope="module", params=since(4))
+@pytest.fixture(scope="module", params=once_per_format(4))
 def sample(request, tmp_path_factory):
     with upgraded(request.param, tmp_path_factory.mktemp("released")) as made:
         yield made
