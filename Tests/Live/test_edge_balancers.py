@@ -21,7 +21,7 @@ import pytest
 
 from balancers import filled, started, with_full_node
 from certificates import Authority
-from cluster import DEADLINE, Cluster, address, call, eventually, split
+from cluster import DEADLINE, Cluster, address, call, eventually, outlast, split
 from edge.cells import CLIENTS_PER_NODE, each, wait_at_most
 from edge.entrances import ENTRANCES
 from edge.functions import Functions
@@ -193,6 +193,26 @@ def test_a_site_keeps_what_it_can_serve(tmp_path: Path, name: str, certified: st
                   if call(front.http, "POST", path, body).status == 200]
         assert len(served) == (0 if certified == "other.example" else len(requests))
         assert [asked.body for asked in full.asked if "far" in asked.path] == served
+
+
+class Distant(Serving):
+    """Begins each TLS handshake after two round trips of 600 ms."""
+
+    def finish_request(self, link: Any, peer: Any) -> None:
+        outlast(1.2)
+        super().finish_request(link, peer)
+
+
+@pytest.mark.parametrize("name", BALANCERS)
+def test_a_distant_full_node_is_reached(tmp_path: Path, name: str) -> None:
+    authority, context = Authority(tmp_path), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    issued = authority.issue("full", "localhost")
+    context.load_cert_chain(issued.cert, issued.key)
+    with Serving(lambda _: "503 No") as site, Distant(lambda _: "200 OK", context) as full:
+        with balancer(name, [site] * 3, tmp_path / "balancer",
+                      lambda text: with_full_node(name, text, full.http, authority.file)) as front:
+            for path in ("/u/m/token", "/f/webhook"):
+                assert call(front.http, "POST", path, "").status == 200
 
 
 def with_small_limits(text: str) -> str:
