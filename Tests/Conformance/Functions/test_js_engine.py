@@ -46,6 +46,7 @@ def test_a_pattern_may_nest_hundreds_of_groups():
     assert body_of(script.call(request({}))) == b"true"
 
 
+@pytest.mark.alone
 def test_a_webhook_stores_8000_opt_outs_in_one_call(fresh, tmp_path):
     """Quell's own `ctx.suppress` must not use up the deadline."""
     one = fresh()
