@@ -13,7 +13,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
-from cluster import ROOT, eventually
+from cluster import DEADLINE, ROOT, eventually
 
 AXE = ROOT / ".build" / "python" / "axe_playwright_python" / "axe.min.js"
 PICTURES = os.environ.get("QUELL_PICTURES")
@@ -33,6 +33,7 @@ class Browser:
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         self.driver = webdriver.Chrome(
             service=Service("/usr/bin/chromedriver"), options=options)
+        self.driver.set_script_timeout(DEADLINE)
 
     def resize(self, width: int) -> None:
         """As wide as a desk's screen or a phone's, which is narrower than any window."""
