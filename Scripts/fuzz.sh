@@ -48,7 +48,7 @@ build() {
     done
     local objects=() parts=(Suppression Cluster Wire Lists CGMime Mail Address FunctionKit
         FunctionHost CWasmtime Token EventLoop Servers Storage CLLHTTP Crypto CryptoBoringWrapper
-        Cipher CCipher CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims Unpack
+        Cipher CCipher CCryptoBoringSSL CCryptoBoringSSLShims CXKCP CXKCPShims Scratch Unpack
         WebhookFunction ChildProcess Milter Disk CTLSServer Charsets)
     for module in "${parts[@]}"; do
         [[ -d $built/$module.build ]] || continue

@@ -7,6 +7,7 @@
 import Client
 import ClientProof
 package import CommandSupport
+import Scratch
 
 /// Records of several sources, sorted into parts by recipient.
 package final class RecordSpool {

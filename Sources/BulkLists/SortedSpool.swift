@@ -6,12 +6,15 @@
 // A single run needs no file, and runs that the file cannot take stay in memory.
 
 import CommandSupport
+import Scratch
 import Suppression
 
 /// Takes entries, and then becomes a `SortedEntries`.
 struct SortedSpool {
     /// Bytes of a run: ten million entries of 100 bytes make 240 runs.
     private static let runBytes: Int = 4 << 20
+    /// Bytes of each run that are in memory while the runs are merged.
+    fileprivate static let readBytes: Int = 16 << 10
     fileprivate static let headerBytes: Int = 20
 
     private var bytes: [UInt8] = []
@@ -89,7 +92,7 @@ private struct SortedRun {
             }
             guard let file, !unread.isEmpty else { return nil }
             bytes.removeFirst(entry.upperBound)
-            let count: Int = SpoolFile.blockBytes - unread.lowerBound % SpoolFile.blockBytes
+            let count: Int = SortedSpool.readBytes
             bytes += try file.read(unread.prefix(count))
             (entry, unread) = (0..<0, unread.dropFirst(count))
         }

@@ -2,6 +2,7 @@
 
 import CMemoryFile
 import Foundation
+import Scratch
 
 /// Why a file was not read; the description follows the file's name in a message.
 package enum TextFileError: String, Error, CustomStringConvertible {
@@ -13,36 +14,30 @@ package enum TextFileError: String, Error, CustomStringConvertible {
 }
 
 package enum TextFile {
-    private static let blockBytes: Int = 1 << 20
+    private static let blockBytes: Int = 65_536
 
     /// The text of a file or a pipe, without its byte order mark; `-` is standard input.
     package static func read(_ path: String, limitBytes: Int) throws(TextFileError) -> String {
-        let isInput: Bool = path == "-"
         var status: stat = stat()
-        guard unsafe isInput ? fstat(STDIN_FILENO, &status) == 0 : stat(path, &status) == 0 else {
+        guard let source = InputFile(path), unsafe fstat(source.descriptor, &status) == 0 else {
             throw .unreadable
         }
         let isRegular: Bool = status.st_mode & S_IFMT == S_IFREG
         if isRegular, status.st_size > limitBytes { throw .tooLarge }
-        if isRegular, !isInput { return try decode(path) }
-        // Foundation opens only regular files, and a key from a pipe must stay in memory.
+        if isRegular, path != "-", !source.isEncrypted { return try decode(path) }
+        // Foundation opens only plain, regular files, and a key from a pipe must stay in memory.
         let descriptor: Int32 = unsafe memfd_create("text", MFD_CLOEXEC)
         guard descriptor >= 0 else { throw .unreadable }
-        defer { close(descriptor) }
+        let copy: FileHandle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        defer { withExtendedLifetime(copy) {} }
         var count: Int = 0
-        do {
-            let source: FileHandle =
-                isInput ? .standardInput : try FileHandle(forReadingFrom: URL(filePath: path))
-            let copy: FileHandle = FileHandle(fileDescriptor: descriptor)
-            while count <= limitBytes, let block = try source.read(upToCount: blockBytes),
-                !block.isEmpty
-            {
-                try copy.write(contentsOf: block)
-                count += block.count
-            }
-        } catch { throw .unreadable }
-        guard count <= limitBytes else { throw .tooLarge }
-        return try decode("/proc/self/fd/\(descriptor)")
+        while count <= limitBytes {
+            guard let block = source.read(upTo: blockBytes) else { throw .unreadable }
+            if block.isEmpty { return try decode("/proc/self/fd/\(descriptor)") }
+            do { try copy.write(contentsOf: block) } catch { throw .unreadable }
+            count += block.count
+        }
+        throw .tooLarge
     }
 
     /// A key or a secret, without the blank space that an editor or a shell leaves around it.

@@ -8,6 +8,7 @@
 import Crypto
 import Foundation
 import Lists
+public import Scratch
 
 /// A suppression file of hashes, and the addresses found for them so far.
 public struct HashedList {
@@ -113,7 +114,7 @@ public struct HashedList {
         _ path: String,
         _ take: ([UInt8], Int) throws(UnpackError) -> Void
     ) throws(UnpackError) {
-        guard let file = FileHandle(forReadingAtPath: path) else { throw .system("cannot be read") }
+        guard let file = InputFile(path) else { throw .system("cannot be read") }
         var table: LogTable = LogTable()
         table.separate(by: UInt8(ascii: ","))
         var hasColumns: Bool = false
@@ -121,11 +122,13 @@ public struct HashedList {
         var at: Int = 0
         var (isTaken, isLast): (Bool, Bool) = (true, false)
         while !isLast {
-            do {
-                if isTaken {
-                    block = Array(try file.read(upToCount: Limits.blockBytes) ?? Data())
-                    (at, isLast) = (0, block.isEmpty)
+            if isTaken {
+                guard let next = file.read(upTo: Limits.blockBytes) else {
+                    throw .system("cannot be read")
                 }
+                (block, at, isLast) = (next, 0, next.isEmpty)
+            }
+            do {
                 if isLast {
                     try table.finish()
                 } else {

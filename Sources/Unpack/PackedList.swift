@@ -4,6 +4,8 @@
 // and reading all would suppress the subscribers that providers export beside the unsubscribed.
 // The whole list is unpacked and its checksum verified before any row is used.
 
+public import Scratch
+
 /// The list in an archive or a workbook.
 public struct PackedList {
     /// The list as text.

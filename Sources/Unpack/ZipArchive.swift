@@ -2,11 +2,12 @@
 // their own names, so a name such as `../x` has no effect.
 
 import CUnpack
-import Glibc
+import Scratch
 
 /// An open archive.
 @safe final class ZipArchive {
     private let archive: OpaquePointer
+    private let source: ZipSource
     private let budget: ByteBudget
     /// The name of each entry, by index.
     private(set) var names: [String] = []
@@ -14,19 +15,23 @@ import Glibc
     /// Whether a file begins like a zip archive; `-` is standard input, which is not consumed.
     static func isArchive(_ path: String) -> Bool {
         guard path == "-" || regularFileBytes(path) != nil else { return false }
-        let descriptor: Int32 = path == "-" ? dup(0) : unsafe open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
+        guard let file = InputFile(path) else { return false }
+        defer { withExtendedLifetime(file) {} }
         var start: [UInt8] = [0, 0, 0, 0]
-        _ = unsafe quell_peek(descriptor, &start, 4)
+        if let offset = file.offset {
+            _ = file.read(into: &start, at: offset)
+        } else {
+            _ = unsafe quell_peek(file.descriptor, &start, 4)
+        }
         return start == [0x50, 0x4B, 3, 4]
     }
 
     init(path: String, budget: ByteBudget) throws(UnpackError) {
-        guard let opened = unsafe zip_open(path, ZIP_RDONLY, nil) else {
+        guard let source = ZipSource(path), let opened = unsafe source.open() else {
             throw .damaged("the zip archive is incomplete or inconsistent")
         }
         unsafe archive = opened
+        self.source = source
         self.budget = budget
         for index in 0..<max(unsafe zip_get_num_entries(opened, 0), 0) {
             guard let name = unsafe zip_get_name(opened, UInt64(index), 0) else {

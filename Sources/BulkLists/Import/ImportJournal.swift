@@ -10,6 +10,7 @@ import Client
 import ClientBulk
 import CommandSupport
 import Foundation
+import Scratch
 import Suppression
 
 /// What became of the rows so far.
@@ -218,21 +219,17 @@ struct ImportJournal {
     private static func look(at file: String) -> List? {
         var about = stat()
         guard file != "-", unsafe stat(file, &about) == 0, about.st_mode & S_IFMT == S_IFREG,
-            about.st_size > 0, let handle = FileHandle(forReadingAtPath: file)
+            about.st_size > 0, let input = InputFile(file)
         else { return nil }
         let bytes = Int(about.st_size)
-        var ends = Data()
-        do {
-            defer { handle.closeFile() }
-            ends = try handle.read(upToCount: endBytes) ?? Data()
-            try handle.seek(toOffset: UInt64(max(bytes - endBytes, 0)))
-            ends += try handle.read(upToCount: endBytes) ?? Data()
-        } catch { return nil }  // the reader meets the same fault, and says so
+        guard let first = input.read(upTo: endBytes),
+            let last = input.read(upTo: endBytes, at: max(bytes - endBytes, 0))
+        else { return nil }  // the reader meets the same fault, and says so
         return List(
             bytes: bytes,
             seconds: about.st_mtim.tv_sec,
             nanoseconds: about.st_mtim.tv_nsec,
-            ends: FNV1a(ends).value
+            ends: FNV1a(first + last).value
         )
     }
 }

@@ -78,7 +78,7 @@ struct ImportPieces: ~Copyable {
         guard var piece = try nextUnsorted() ?? nextSorted() else {
             guard !isRead else { return nil }
             roundEnd = ImportPieces.round(after: roundEnd)
-            sorter = ImportPieces.emptySorter()
+            sorter = ListSorter()
             return try next()
         }
         givenRows += piece.count
@@ -114,13 +114,8 @@ struct ImportPieces: ~Copyable {
         min(rows, .max / roundFactor) * roundFactor
     }
 
-    /// Not in /tmp, which is memory on many machines.
-    private static func emptySorter() -> ListSorter {
-        ListSorter(folder: ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp")
-    }
-
     private mutating func beginSorting() -> PieceSender<[UInt8]?> {
-        sorter = ImportPieces.emptySorter()
+        sorter = ListSorter()
         let sender = PieceSender<[UInt8]?> { [doors] piece, client, isWanted throws(Failure) in
             try doors.insist(&client, while: isWanted) { open throws(ClientError) in
                 try open.importOrder(piece)

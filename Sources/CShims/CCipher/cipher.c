@@ -2,6 +2,7 @@
 #include "ccipher.h"
 
 #include <CCryptoBoringSSL_aead.h>
+#include <CCryptoBoringSSL_chacha.h>
 #include <CCryptoBoringSSL_digest.h>
 #include <CCryptoBoringSSL_err.h>
 #include <CCryptoBoringSSL_hkdf.h>
@@ -21,6 +22,18 @@ bool quell_cipher_run(bool seals, const void *key, const uint8_t *input, size_t 
     EVP_AEAD_CTX_cleanup(&context);
     if (!is_done) ERR_clear_error();
     return is_done;
+}
+
+void quell_cipher_stream(const void *key, uint64_t offset, uint8_t *bytes, size_t count) {
+    for (size_t done = 0; done < count;) {
+        uint8_t page[4096] = {0};
+        uint64_t nonce[2] = {(offset + done) / sizeof page, 0};
+        CRYPTO_chacha_20(page, page, sizeof page, key, (const uint8_t *)nonce, 0);
+        size_t start = (offset + done) % sizeof page, used = sizeof page - start;
+        if (used > count - done) used = count - done;
+        for (size_t at = 0; at < used; at++) bytes[done + at] ^= page[start + at];
+        done += used;
+    }
 }
 
 bool quell_cipher_derive(const uint8_t *secret, size_t secret_bytes, const uint8_t *salt,

@@ -5,10 +5,8 @@
 #include <zip.h>
 #include <zlib.h>
 
-/* Copies the first bytes of a file or a pipe without consuming them. Returns their number. */
+/* Copies the first bytes of a pipe without consuming them. Returns their number. */
 static inline long quell_peek(int descriptor, void *bytes, size_t count) {
-    off_t offset = lseek(descriptor, 0, SEEK_CUR);
-    if (offset >= 0) return pread(descriptor, bytes, count, offset);
     int copy[2];
     if (pipe(copy)) return 0;
     long found = syscall(SYS_tee, descriptor, copy[1], count, 0);

@@ -8,7 +8,7 @@
 // rows and the tenant alone: an import that was cut off sorts again, and goes on where it was.
 
 public import Client
-internal import Glibc
+internal import Scratch
 internal import Suppression
 internal import Wire
 
@@ -72,9 +72,7 @@ public struct ListSorter: ~Copyable {
     /// Bytes of a bucket that are written at once: 16 MiB of memory for all.
     private static let chunkBytes: Int = 65_536
 
-    private let descriptor: Int32
-    private let folder: String
-    private var fileBytes: Int = 0
+    private var file: TemporaryFile<ListFault>?
     /// Of each bucket: where its chunks lie, and the rows behind them.
     ///
     /// A row is line u64 | columns u7 | has an opt-out date u1 | length u32 | its bytes.
@@ -92,17 +90,10 @@ public struct ListSorter: ~Copyable {
     /// Why no more rows are held back; nil while they are.
     public private(set) var obstacle: String?
 
-    /// Makes the file in a folder; it ends with this process.
-    public init(folder: String) {
-        var path = Array("\(folder)/quell-sort-XXXXXX".utf8CString)
-        let made = unsafe mkstemp(&path)
-        obstacle = made < 0 ? "\(folder): \(errorText(errno))" : nil
-        if made >= 0 { unsafe unlink(path) }
-        descriptor = made
-        self.folder = folder
+    /// Creates a file in `TMPDIR`, which is deleted with this sorter.
+    public init() {
+        do { file = try TemporaryFile() } catch { obstacle = error.description }
     }
-
-    deinit { if descriptor >= 0 { close(descriptor) } }
 
     /// Takes the plain rows of a piece, each into its bucket; returns the others.
     public mutating func hold(_ piece: ListPiece, buckets: [UInt8]) -> ListPiece {
@@ -134,16 +125,13 @@ public struct ListSorter: ~Copyable {
 
     /// What cannot be written stays in memory, and nothing joins it.
     private mutating func write(_ bucket: Int) {
-        guard obstacle == nil else { return }
-        let (bytes, offset) = (buffers[bucket], fileBytes)
-        errno = ENOSPC  // what a short write means
-        let count = unsafe pwrite(descriptor, bytes, bytes.count, off_t(offset))
-        guard count == bytes.count else {
-            obstacle = "\(folder): \(errorText(errno))"
+        guard obstacle == nil, let file else { return }
+        let start: Int = file.bytesCount
+        do { try file.append(buffers[bucket]) } catch {
+            obstacle = error.description
             return
         }
-        chunks[bucket].append(offset..<(offset + count))
-        fileBytes += count
+        chunks[bucket].append(start..<file.bytesCount)
         buffers[bucket] = []
     }
 
@@ -163,7 +151,7 @@ public struct ListSorter: ~Copyable {
                 let row = bytes[(cursor.offset - count)..<cursor.offset]
                 let isDated: Bool = form & 1 == 1
                 piece.addresses.append(written: row, line: line, width: form >> 1, isDated: isDated)
-            } catch { throw ListFault(description: "\(folder): the sorted rows are damaged") }
+            } catch { throw ListFault(description: "the sorted rows in TMPDIR are damaged") }
         }
         return piece.count > 0 ? piece : nil
     }
@@ -175,17 +163,12 @@ public struct ListSorter: ~Copyable {
         }
         guard bucket < buffers.count else { return false }
         cursor = ByteCursor()
-        guard !chunks[bucket].isEmpty else {
+        guard let file, !chunks[bucket].isEmpty else {
             chunk = buffers[bucket]
             buffers[bucket] = []
             return true
         }
-        let place = chunks[bucket].removeFirst()
-        var bytes = [UInt8](repeating: 0, count: place.count)
-        errno = EIO  // what a short read means
-        guard unsafe pread(descriptor, &bytes, place.count, off_t(place.lowerBound)) == place.count
-        else { throw ListFault(description: "\(folder): \(errorText(errno))") }
-        chunk = bytes
+        chunk = try file.read(chunks[bucket].removeFirst())
         return true
     }
 }

@@ -7,6 +7,7 @@ import ClientProof
 import CommandSupport
 import Foundation
 import NodeConfig
+import Scratch
 import Wire
 
 struct Audit: ParsableCommand {
@@ -158,14 +159,16 @@ struct Audit: ParsableCommand {
             let take = { (message: SentMessage) in
                 do throws(ClientError) { try audit.add(message) } catch { fault = fault ?? error }
             }
-            do throws(ClientError) {
+            do {
                 while !isEnd, audit.count < Audit.windowCount, fault == nil {
-                    let piece = input.readData(ofLength: Audit.pieceBytes)
+                    guard let piece = input.read(upTo: Audit.pieceBytes) else {
+                        throw Failure(.configuration, "\(sent): cannot be read; check the path")
+                    }
                     isEnd = piece.isEmpty
-                    if isEnd { try log.finish(take) } else { try log.take(Array(piece), take) }
+                    if isEnd { try log.finish(take) } else { try log.take(piece, take) }
                 }
                 if let fault { throw fault }
-            } catch { throw Failure(.rejectedRows, "\(sent): \(error)") }
+            } catch let error as ClientError { throw Failure(.rejectedRows, "\(sent): \(error)") }
             total.merged += audit.mergeEvents(of: log)
             if audit.count > 0 { try judge(&audit, doors, nodes, &total) }
             for (line, why) in audit.unjudged { log.fault(line, why) }
@@ -308,14 +311,13 @@ struct Audit: ParsableCommand {
         if unjudged > 0 || total.messages == 0 { finish(.unknown) }
     }
 
-    private func open() throws(Failure) -> FileHandle {
+    private func open() throws(Failure) -> InputFile {
         let list: ListFile = try ListFile(sent, choice)
         defer { withExtendedLifetime(list) {} }
-        if list.path == "-" { return .standardInput }
-        guard let handle = FileHandle(forReadingAtPath: list.path) else {
+        guard let file = InputFile(list.path) else {
             throw Failure(.configuration, "\(sent): cannot be read; check the path")
         }
-        return handle
+        return file
     }
 
     private func graceMillis() throws(Failure) -> UInt64 {

@@ -9,6 +9,7 @@ import Client
 import ClientProof
 import CommandSupport
 import Foundation
+import Scratch
 import Suppression
 import Token
 

@@ -9,6 +9,7 @@ import Client
 import ClientProof
 import CommandSupport
 import Foundation
+import Scratch
 
 /// The result of one comparison.
 struct SealRound {

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from cluster import BINARY, Cluster
+from nameless import temporary_bytes
 from subscriber import run
 from usage import measured
 
@@ -33,8 +34,7 @@ def temporary_files(words: list[object], folder: Path) -> bytes:
     with subprocess.Popen([BINARY, *map(str, words)], stdout=subprocess.PIPE,
                           env={"TMPDIR": str(folder)}) as child:
         assert child.stdout and child.stdout.readline() and child.stdout.readline()
-        content = b"".join(link.read_bytes() for link in Path(f"/proc/{child.pid}/fd").iterdir()
-                           if str(link.readlink()).startswith(str(folder / "quell-")))
+        content = temporary_bytes(child.pid, folder)
         child.kill()
     return content
 

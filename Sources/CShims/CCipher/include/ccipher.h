@@ -11,6 +11,9 @@ bool quell_cipher_run(bool seals, const void *key, const uint8_t *input, size_t 
                       const uint8_t *header, size_t header_bytes, const uint8_t *nonce,
                       size_t nonce_bytes, uint8_t *out, size_t *written);
 
+/* XORs bytes with the ChaCha20 stream of a key of 32 bytes, from any offset of that stream. */
+void quell_cipher_stream(const void *key, uint64_t offset, uint8_t *bytes, size_t count);
+
 /* Writes 32 bytes of HKDF-SHA-256 (RFC 5869); false if the library fails. */
 bool quell_cipher_derive(const uint8_t *secret, size_t secret_bytes, const uint8_t *salt,
                          size_t salt_bytes, const uint8_t *info, size_t info_bytes, uint8_t *out);
