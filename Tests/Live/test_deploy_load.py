@@ -153,7 +153,8 @@ def rollback(cluster, name):
     return json.loads(fn(cluster, "rollback", name, "--json"))["millis"]
 
 
-@pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("nodes", [3, 5])
 def test_deploys_under_wrk(nodes, fresh, full, load, tmp_path, figure):
     """Failed requests 0 while each of 20 versions goes to every node and back."""
     turns, cluster = 20 if full else 2, fresh(nodes=nodes)

@@ -95,6 +95,7 @@ def test_wiped_while_another_is_cut(networked, figure, wiped):
     assert first.role() in ("learner", None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restarts", [0, 2])
 def test_old_copy_while_another_is_cut(networked, tmp_path, figure, restarts):
     """Again with an old copy of the disk, taken while the node was stopped, restored by cp -a."""
@@ -178,6 +179,7 @@ def test_two_empty_voters(fresh, figure):
     figure(str(said))
 
 
+@pytest.mark.slow
 def test_restored_after_two_restarts(fresh, tmp_path, history, figure):
     """A directory restored after two restarts takes 500 opt-outs and all are everywhere."""
     cluster = fresh(*FLAGS, nodes=3)

@@ -338,6 +338,7 @@ def site(tmp_path):
         made.volume.unplug()
 
 
+@pytest.mark.slow
 def test_broken_states(site, full, figure):
     if full:
         site.mount()
@@ -354,6 +355,7 @@ def test_broken_states(site, full, figure):
     site.succeeds(1, "repair", "--deep")
 
 
+@pytest.mark.slow
 def test_an_edge_machine_needs_only_a_view_key(site):
     site.build()
     site.recovers()

@@ -56,6 +56,7 @@ def doctor(node, key):
     return json.loads(quell("doctor", "--edge", "--json", env=admin(node, key)).stdout)["findings"]
 
 
+@pytest.mark.slow
 def test_an_edge_machine_is_lost(fresh, tmp_path):
     three = fresh(nodes=3, caches=2)
     node, api, (kept, cache), old_admin = three.node, Api(three.node), three.caches, three.admin_key

@@ -101,6 +101,7 @@ def test_hold_and_eviction(sites):
     assert decision(cache, mail, address()) == LATER
 
 
+@pytest.mark.slow
 @needs_engine
 def test_rollback(sites):
     """The cache node drops lost rules and keys, although the cut-off replica still has them."""

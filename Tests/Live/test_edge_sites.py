@@ -166,6 +166,7 @@ def test_every_site_is_cut_off(far_sites, figure):
     assert home.reasons(mail, [opted_out])[opted_out], "the revoked key removed an opt-out"
 
 
+@pytest.mark.slow
 @needs_engine
 def test_updates_of_a_rule_postpone_no_mail(networks, tmp_path, figure):
     """Healthy nodes of each role keep deciding while one version after another is deployed."""

@@ -26,6 +26,8 @@ from scripts import needs_engine
 
 pytestmark = needs_engine
 NODES = 6
+# The other states still include a restart, a full disk, and a cut with and without a lease.
+SLOW_STATES = {"just restarted", "disk full", "cut off without a lease", "cut off with a lease"}
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +37,10 @@ def table(tmp_path_factory):
             yield Table(sites)
 
 
-@pytest.fixture(scope="module", params=STATES, ids=lambda state: state.name.replace(" ", "_"))
+@pytest.fixture(scope="module", params=[
+    pytest.param(state, id=state.name.replace(" ", "_"),
+                 marks=[pytest.mark.slow] if state.name in SLOW_STATES else [])
+    for state in STATES])
 def cells(request, table):
     return table.play(request.param)
 

@@ -131,6 +131,7 @@ def test_a_good_handler_reaches_every_region(fleet):
     eventually(lambda: all(get(node, "/f/greet/").text == "good" for node in fleet.caches), "all")
 
 
+@pytest.mark.slow
 def test_the_voters_share_the_lookups(fleet, figure):
     """One voter may serve all of a few cache nodes, and then gets half with some noise."""
     def busiest_share():

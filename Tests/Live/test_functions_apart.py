@@ -3,6 +3,8 @@ runs what the majority runs, and a trial that ended meanwhile has ended there to
 """
 
 
+import pytest
+
 from cluster import BINARY, eventually
 from fn import admin, artifact, built, function, get, greet, runs, seed
 
@@ -31,6 +33,7 @@ def publish(cluster, folder, scratch):
     return digest
 
 
+@pytest.mark.slow
 def test_a_minority_keeps_what_served(networked, tmp_path):
     """An isolated minority keeps its last active version and refuses new activations."""
     # Not through proxies: nodes know each other's own addresses as well.

@@ -45,6 +45,7 @@ def traffic(nodes):
         thread.join()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_healthy_states_raise_no_page(fresh, tmp_path, full):
     """A cache node, an import, a repair, a backup, a join and a rolling restart."""

@@ -275,6 +275,7 @@ def run_forwarder(pods: Pods) -> None:
     pods.parts = usual
 
 
+@pytest.mark.slow
 def test_install_lost_volume_and_restore(pods: Pods, tmp_path: Path) -> None:
     """The procedures of Docs/operating/docker-kubernetes.md, one after the other."""
     values = {**USUAL, "preStopSeconds": 0, "config": {"worker_threads": 1},

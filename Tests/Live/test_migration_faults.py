@@ -51,6 +51,7 @@ def test_a_kill_between_the_two_files(stopped, tmp_path):
     assert_whole(cluster, told)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["state.mdb", "log.mdb"])
 def test_no_space_for_a_file_ends_the_start_with_75(stopped, tmp_path, file):
     cluster, told, old = stopped
@@ -63,6 +64,7 @@ def test_no_space_for_a_file_ends_the_start_with_75(stopped, tmp_path, file):
     assert_whole(cluster, told)
 
 
+@pytest.mark.slow
 def test_a_full_file_system(stopped, tmp_path):
     cluster, told, _ = stopped
     node = cluster.node

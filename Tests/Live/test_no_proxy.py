@@ -181,6 +181,7 @@ class ByName(Configured):
         return link
 
 
+@pytest.mark.slow
 def test_certbot_under_load(tmp_path, full, figure):
     """A node without a certificate gets its first one; renewals then fail no request."""
     need("certbot", "pebble")

@@ -44,6 +44,7 @@ def slow():
         share.close()
 
 
+@pytest.mark.slow
 def test_ten_times(fresh, full, slow, tmp_path, figure):
     """Ten times the sustainable one-click rate for 30 s: only 200 or 503 + Retry-After, no
     connection broken, memory bounded, durable and lost 0, and goodput comes back.

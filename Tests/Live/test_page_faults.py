@@ -213,6 +213,7 @@ def test_on_a_voter(fresh, tmp_path, full, figure):
     drill.report(figure)
 
 
+@pytest.mark.slow
 def test_on_a_single_node(fresh, tmp_path, full, figure):
     drill, intact = Drill(fresh(), tmp_path), tmp_path / "intact"
     drill.forget_log()

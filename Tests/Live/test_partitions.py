@@ -29,6 +29,7 @@ def seen_after(taker, seer, reader, token):
     return time.monotonic() - begun
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["namespaces", "proxies"])
 def test_through_the_third(networked, full, figure, kind):
     """n1 and n3 cut from each other: an opt-out on n1 reaches n3 through n2."""
@@ -88,6 +89,7 @@ FAULTS = {
 SHORT = ["n1 not heard by n3", "20 % loss", "100 ms more each way"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS if os.environ.get("QUELL_LIVE") == "full" else SHORT)
 def test_bad_links(networked, full, history, figure, fault):
     """One-way cuts, 20 % loss, delays: history checked."""

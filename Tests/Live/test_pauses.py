@@ -19,6 +19,7 @@ from under_load import resp
 FLAGS = ("--staleness-bound", f"{BOUND}s")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["available", "strict"])
 def test_two_stopped_under_load(fresh, history, figure, policy):
     """Two of three voters stopped (SIGSTOP), S = 5 s: the remaining node answers one-click 200

@@ -101,7 +101,8 @@ def export(node: Node, customer: Customer) -> list[dict[str, object]]:
     return [json.loads(line) | {"whole_since": None} for line in done.stdout.splitlines()]
 
 
-@pytest.mark.parametrize("records", [100, pytest.param(30_000, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("records", [100, 30_000])
 def test_purge_with_faults(fresh: Callable[..., Cluster], tmp_path: Path, records: int) -> None:
     """No node allows a suppressed recipient, no file keeps one, and other tenants lose nothing."""
     three = fresh(nodes=3)

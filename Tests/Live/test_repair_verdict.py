@@ -44,6 +44,7 @@ def test_a_healthy_cluster_is_clean(fresh, tmp_path, figure, rate):
     assert in_flight or rate <= 100, "the load did not reach the comparisons"
 
 
+@pytest.mark.slow
 def test_with_80_ms_between_zones(networked, tmp_path, full, figure):
     cluster = networked("--repair-interval", "0", kind="proxies")
     for source in range(3):

@@ -212,6 +212,7 @@ def by_name(kind, names):
     return Named
 
 
+@pytest.mark.slow
 def test_members_and_caches_reconnect_without_dns(networks, closing, tmp_path):
     network = networks(5, "namespaces")
     names = closing(NameServer(tmp_path, network))

@@ -86,6 +86,7 @@ def asked(cluster, tmp_path, requests, name, seconds):
         for kind, rate in (("clicks", CLICKS), ("checks", CHECKS))}
 
 
+@pytest.mark.slow
 def test_large_bodies_without_a_key(fresh, full, tmp_path, figure):
     """4 MiB from each of 500 connections at a time: memory stays small, clicks and checks go on."""
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

@@ -137,6 +137,7 @@ def fail_closed_without_n1(site: Site) -> None:
     eventually(has_noticed, "the loss is reported", every=0.2)
 
 
+@pytest.mark.slow
 def test_without_the_voter_that_took_the_opt_out(site: Site) -> None:
     """The other two are a majority, so one of them must have noted it while it stopped."""
     site.grow()
@@ -144,6 +145,7 @@ def test_without_the_voter_that_took_the_opt_out(site: Site) -> None:
     fail_closed_without_n1(site)
 
 
+@pytest.mark.slow
 def test_the_voter_that_took_the_opt_out_exits_first(site: Site) -> None:
     """With n3 off, only n1 can tell n2 that a majority has the opt-out."""
     site.grow()

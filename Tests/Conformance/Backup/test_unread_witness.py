@@ -4,6 +4,8 @@ import os
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from api import Api
 from cluster import Cluster, Node, address, eventually, outlast, quell
 from dark import admin, alive, decisions, put_back, snapshot, why_unready
@@ -85,6 +87,7 @@ class Site:
                    "the loss is reported")
 
 
+@pytest.mark.slow
 def test_required_files_stop_a_rollback_but_no_rolling_restart(
         fresh: Fresh, tmp_path: Path) -> None:
     site = Site(fresh(nodes=3), tmp_path, required=True)

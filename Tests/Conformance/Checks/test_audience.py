@@ -108,6 +108,7 @@ def three(tmp_path_factory):
         yield made
 
 
+@pytest.mark.slow
 def test_it_goes_on_at_other_nodes(three, tmp_path):
     """One killed, one frozen, and without a majority nobody may be written to."""
     people = [f"crowd{n}@people.example" for n in range(200_000)]

@@ -518,6 +518,7 @@ def test_an_answer_that_comes_late_is_old(wired):
         for body in late), late
 
 
+@pytest.mark.slow
 def test_more_settings_than_a_link_takes_at_once(three):
     """A cache node starts beside 1.3 MB of settings, and is not ready before it has the last."""
     headers = {"Authorization": f"Bearer {three.admin_key}", "Content-Type": "application/json"}

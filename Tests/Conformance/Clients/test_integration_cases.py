@@ -563,8 +563,8 @@ def from_afar(client: str, cluster: Cluster, line: Distant, seconds: float) -> d
 
 
 # Three round trips take 0.9 of the 2 seconds, which leaves too little for a busy machine.
-@pytest.mark.parametrize("seconds, at_once", [
-    (SILENCE_DEADLINE, len(CLIENTS)), pytest.param(2, 1, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("seconds, at_once", [(SILENCE_DEADLINE, len(CLIENTS)), (2, 1)])
 def test_distant_worker(own: Cluster, seconds: float, at_once: int, tmp_path: Path) -> None:
     """Slow is not dead: a round trip of 300 ms and TLS, under a name with several addresses."""
     if why := guide.lack("swift") or guide.lack("js"):

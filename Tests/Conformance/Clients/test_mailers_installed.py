@@ -132,6 +132,7 @@ def test_the_built_gem_matches_its_types(own: Cluster, clone: Path, tmp_path: Pa
     assert re.fullmatch(r"ann@example.com https://\S+\n(bob@\S+ \S+\n)?true\n", printed)
 
 
+@pytest.mark.slow
 def test_the_rails_guide(own: Cluster, clone: Path, tmp_path: Path) -> None:
     settings, client, _, fake = blocks("rails.md", "ruby")
     add, generate = re.findall("`((?:bundle add|bin/rails) .*?)`",

@@ -158,6 +158,7 @@ def test_equally_near_voters_share_the_lookups_also_after_a_restart(fresh, stack
     eventually(is_shared, "lookups at both voters again")
 
 
+@pytest.mark.slow
 def test_a_move_waits_while_the_kept_node_is_drained(fresh, stack):
     """In a rolling restart, the drained node may stop just as the restarted one returns."""
     cluster = fresh(*FLAGS[2:], nodes=3)

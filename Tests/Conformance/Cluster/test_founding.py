@@ -53,6 +53,7 @@ def test_the_marker_overrides_bootstrap_true(site: Site) -> None:
     site.found(*flags)
 
 
+@pytest.mark.slow
 def test_without_a_marker_former_peers_protect(site: Site) -> None:
     """The keys are on the data disk, so there is no place for a marker."""
     shutil.rmtree(site.home(1) / "founding", ignore_errors=True)
@@ -86,6 +87,7 @@ def test_commands_compare_cluster_ids(site: Site) -> None:
     assert done.returncode == 1 and "bad\tthe nodes belong to different" in done.stdout, done
 
 
+@pytest.mark.slow
 def test_voters_meet_without_udp(site: Site) -> None:
     """The advertised addresses forward TCP and discard UDP."""
     site.host = "127.0.0.2"

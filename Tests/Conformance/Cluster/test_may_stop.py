@@ -87,6 +87,7 @@ def loop_of_the_manual(node):
     return loop.replace("https://127.0.0.1:8101", f"http://{node.admin}")
 
 
+@pytest.mark.slow
 def test_a_rolling_restart_gives_a_site_no_unknown(fresh):
     cluster = fresh("--site", "--worker-threads", "1", nodes=3)
     site = site_node(cluster, "e1", add_site_key(cluster, "tokyo", "demo"),

@@ -116,6 +116,7 @@ def with_gap(tmp_path):
         yield sample
 
 
+@pytest.mark.slow
 def test_repair_restores_whole_since_unless_rows_are_lost(with_gap):
     """After a rolling restart, no node has seen every write, but together they have every row."""
     cluster, _, told = with_gap

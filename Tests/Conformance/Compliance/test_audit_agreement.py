@@ -5,6 +5,8 @@ import json
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from api import Api
 from cluster import address, eventually, quell
 from fn import admin
@@ -88,6 +90,7 @@ def test_many_changes_in_a_row_are_all_there(cluster):
     assert audit(cluster, [(reader, moment(), "marketing", "news")])[0] == 0
 
 
+@pytest.mark.slow
 def test_a_full_history_is_not_called_complete(cluster):
     """The last opt-out finds no room in the history, so mail after it must not pass the audit."""
     api, reader = Api(cluster.node), address()

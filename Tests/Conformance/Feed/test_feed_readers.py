@@ -4,6 +4,8 @@ import contextlib
 import shutil
 import socket
 
+import pytest
+
 from api import Api
 from backups import backed_up, restored
 from cluster import DEADLINE, address, anonymous_bytes, eventually, quell, split
@@ -11,6 +13,7 @@ from dark import admin, alive
 from feeds import changes, news
 
 
+@pytest.mark.slow
 def test_readers_that_read_nothing(fresh):
     """They hold no line that they do not take, and checks and opt-outs go on beside them."""
     cluster = fresh()

@@ -133,6 +133,7 @@ def test_the_newer_protocol(cluster, api):
     assert words[0] == "changes" and "person" in words and "suppressed" in words
 
 
+@pytest.mark.slow
 def test_a_reader_beside_a_large_import(reader, cluster, api, tmp_path):
     """While the marks are on their way to the disk nothing has come, which is no error."""
     _, place = changes(cluster.node, cluster.api_key, "$")

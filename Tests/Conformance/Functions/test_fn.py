@@ -18,6 +18,7 @@ def three(tmp_path_factory):
         yield cluster
 
 
+@pytest.mark.slow
 def test_newcomer(three, tmp_path):
     """`fn deploy DIR --json`: {"name","digest","generation","nodes":[{"name","state"}],"millis"}.
     """
@@ -74,6 +75,7 @@ def test_list_status_logs(three, tmp_path):
     assert json.loads(fn(three, "logs", "greet", "--json")) == {"name": "greet", "lines": []}
 
 
+@pytest.mark.slow
 def test_the_same_folder_gives_the_same_digest(tmp_path):
     """Reproducible: two builds, in two places, have one digest."""
     (tmp_path / "a").mkdir()

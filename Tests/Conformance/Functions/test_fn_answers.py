@@ -84,6 +84,7 @@ def line_of(source, text):
     return next(number for number, line in enumerate(lines, 1) if text in line)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path, why", [
     ("index", "index out of range"), ("nil", "unexpectedly found nil"),
     ("overflow", "arithmetic overflow"), ("memory", "out of memory; raise `memory_pages`"),

@@ -76,6 +76,7 @@ def test_a_banned_version_never_serves_again(three, tmp_path):
     eventually(lambda: "it was banned" in node.log.read_text(), "its log line")
 
 
+@pytest.mark.slow
 def test_a_rollback_passes_over_it(three, tmp_path):
     """What stood between is skipped; the last one gone, the function is gone."""
     digests = versions(three, tmp_path, "One", "Two", "Three")
@@ -88,6 +89,7 @@ def test_a_rollback_passes_over_it(three, tmp_path):
         assert row["name"] != "greet" or row["digest"] not in digests
 
 
+@pytest.mark.slow
 def test_another_message_is_no_other_version(three, tmp_path):
     """Neither the same code that served before comes back, nor the same deployed anew."""
     good, = versions(three, tmp_path, "Good")
@@ -137,6 +139,7 @@ def test_nothing_is_left(tmp_path):
         assert "no such function" in fn(cluster, "logs", "greeet", code=1)
 
 
+@pytest.mark.slow
 def test_a_cache_node_drops_a_ban_that_the_voters_have_lost(fresh):
     """The voter's disk goes back to before the ban, while the cache node keeps running."""
     cluster = fresh(caches=1)

@@ -305,6 +305,7 @@ def test_a_fixture_that_suppresses_on_get_fails(tmp_path):
     assert "only on POST" in run("test", folder, code=1)
 
 
+@pytest.mark.slow
 def test_a_swift_function_verifies_a_link(two, tmp_path):
     """The guide's example handler, with other paths for digests and public keys."""
     source = (ROOT / "Docs" / "functions" / "examples" / "OldLink.swift").read_text()

@@ -309,6 +309,7 @@ def test_a_node_that_cannot_count_yet_says_nothing(tmp_path):
         assert "allow" not in said, (said, kept(young), kept(lacking))
 
 
+@pytest.mark.slow
 def test_nothing_is_there_while_nobody_counts(tmp_path):
     """No file, thread or frame before the first such function, nor after the last."""
     with Cluster(tmp_path / "dev", "--worker-threads", "1", nodes=3) as cluster:

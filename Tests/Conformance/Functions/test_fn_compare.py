@@ -225,6 +225,7 @@ def test_a_nightly_table_passes_unless_it_is_cut_short(site, tmp_path):
     assert done.returncode == 1 and json.loads(done.stdout)["accept"].startswith("table@"), done
 
 
+@pytest.mark.slow
 def test_a_wrong_list_of_the_right_size(site, tmp_path):
     """It ends every denial, which is a tenth of the mail."""
     folder = example(tmp_path, "block-list")

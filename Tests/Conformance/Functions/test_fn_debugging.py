@@ -169,6 +169,7 @@ def test_a_dry_run_refuses_what_nodes_refuse(site, tmp_path):
     assert "function.yaml" in run("deploy", built, "--dry-run", "--cluster", site.file, code=78)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*EXAMPLES, "check", "preferences", "unsubscribe"])
 def test_examples_and_templates_pass_a_first_comparison(site, tmp_path, name):
     """Rules and pages are compared with the built-in function."""

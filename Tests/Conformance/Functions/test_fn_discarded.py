@@ -125,6 +125,7 @@ def test_a_deploy_is_strict(
     deploy(two, folder, "--no-strict")
 
 
+@pytest.mark.slow
 def test_a_swift_handler(two: Cluster, tmp_path: Path) -> None:
     """It follows the same rules."""
     folder = greet(tmp_path)

@@ -270,6 +270,7 @@ def test_a_fixture_outside_the_classes_is_allowed(tmp_path: Path) -> None:
     assert "allow, expected deny" in run("test", folder, code=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("statement, warning", [
     ("", ""), ("while (calls > 100) {}", "raise `limits.deadline_ms`"),
     ("kept.push(new Uint8Array(100000));", "out of memory")])

@@ -66,6 +66,7 @@ def test_requests_retries_and_the_cursor(one, forward, tmp_path):
         assert "status 404 counts as delivered" in (tmp_path / "log").read_text()
 
 
+@pytest.mark.slow
 def test_dead_letters(one, forward, tmp_path):
     """A path that would leave `--to` is never sent. An erasure removes feedback from the file."""
     deploy(one, prebuilt(manual_example("survey", tmp_path)))

@@ -105,6 +105,7 @@ def test_a_signature_counts_at_the_start(three, parts, tmp_path):
     assert greets(node, "Hello, Ada!\n")
 
 
+@pytest.mark.slow
 def test_a_file_of_another_artifact_is_no_artifact(three, tmp_path):
     """Digest is identity: what lies under a name and is something else is fetched again."""
     node, folder = three.nodes[2], greet(tmp_path)

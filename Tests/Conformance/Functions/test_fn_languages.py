@@ -54,6 +54,7 @@ PLAIN = """let text = String(decoding: request.path, as: UTF8.self)
             body.append("!\\n")"""
 
 
+@pytest.mark.slow
 def test_ordinary_swift(one, tmp_path):
     """`print`, `String ==`, `Set`, 64-bit products; what has no room is named."""
     folder = greet(tmp_path)

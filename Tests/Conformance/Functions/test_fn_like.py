@@ -33,6 +33,7 @@ def test_a_module_within_its_limit_in_an_earlier_release_builds(tmp_path):
     assert "limits.artifact_bytes: is 4096" in fn(None, "build", too_large, code=78)
 
 
+@pytest.mark.slow
 def test_rules_for_messages_are_tried(tmp_path):
     """A fixture asks at a time of its own, and says in words what is to be answered."""
     assert quell("fn", "new", "check", cwd=str(tmp_path)).returncode == 0

@@ -124,6 +124,7 @@ def test_the_example_shows_the_state(branded):
     assert "Unsubscribe from everything" in text and "Pause for" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_example_in_a_browser(branded, tmp_path):
     """Its logo and styles load, titles stay text, and the unticked topic stops."""

@@ -51,6 +51,7 @@ def everywhere(cluster, path, words):
         eventually(lambda node=node: say(node, path) == words, f"{path} at {node.name}")
 
 
+@pytest.mark.slow
 def test_a_function_has_its_own_paths(three, tmp_path):
     """Refused until an admin allows them; the most specific one answers; method, path and query
     arrive; `fn ls` shows them; a rollback takes them back.
@@ -90,6 +91,7 @@ def test_a_function_has_its_own_paths(three, tmp_path):
     assert say(three.node, "/f/shop/x") == "shop|/f/shop/|x||GET"
 
 
+@pytest.mark.slow
 def test_a_link_has_the_senders_own_path(three, tmp_path):
     """`/choices/TOKEN` is the page of preferences. Links stand in mail for years: they open after a
     rollback, too, and no other function is told one.
@@ -143,6 +145,7 @@ def test_no_prefix_is_quells_own(three):
         assert refused.status == 400, (path, refused)
 
 
+@pytest.mark.slow
 def test_a_version_has_a_message(three, tmp_path):
     """As text, whatever it holds; with time and author, and for a file that was built before."""
     folder = greet(tmp_path)

@@ -585,6 +585,7 @@ state: {lifetime: 24h}
 limits: {deadline_ms: 50}"""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_cache", [False, True])
 def test_a_slow_rule_is_asked_in_pieces(four: Cluster, tmp_path: Path, is_cache: bool) -> None:
     """Another tenant is served between the pieces, and each result belongs to its recipient."""
@@ -637,6 +638,7 @@ def test_a_slow_rule_is_asked_in_pieces(four: Cluster, tmp_path: Path, is_cache:
     assert found == [{"allow": b"0", "later": b"4000000000"}.get(one) for one in expected(307)]
 
 
+@pytest.mark.slow
 def test_a_new_version_sees_the_addresses_of_a_running_batch(four: Cluster, tmp_path: Path) -> None:
     """The old version sees no addresses, and is so slow that the batches outlast the deploy."""
     acme, key = new_tenant(four)
@@ -654,6 +656,7 @@ def test_a_new_version_sees_the_addresses_of_a_running_batch(four: Cluster, tmp_
         assert set(over_resp.result()) == {b"0"}
 
 
+@pytest.mark.slow
 def test_a_batch_that_outlasts_the_staleness_bound(
         fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     """A voter and a cache node are frozen in their batches, and the first recipient opts out."""
@@ -702,6 +705,7 @@ def test_a_piped_row_omits_the_rule_check(four: Cluster, tmp_path: Path) -> None
     run("rm", "check", "--cluster", four.file)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", [("--canary", "50"), ()], ids=["canary", "active"])
 def test_a_failing_rule_harms_no_other_tenant(
         four: Cluster, tmp_path: Path, flags: tuple) -> None:
@@ -779,6 +783,7 @@ def is_listening(node: Node) -> bool:
         return False
 
 
+@pytest.mark.slow
 def test_many_tenants_have_a_rule_each(four: Cluster, tmp_path: Path) -> None:
     """More than the 16 shared functions; at full length, more than a thread keeps instances."""
     folder = rule(tmp_path, "check", 'export default { check: () => "deny" };')

@@ -127,6 +127,7 @@ def test_a_table_that_was_not_signed_is_refused(site, large):
     assert (site.node.data / "functions" / f"{done['digest']}.qfn").read_bytes() == whole
 
 
+@pytest.mark.slow
 def test_a_tenant_takes_half_of_the_uploads(site, tmp_path):
     rows = "".join(f"reader{number}@example.net\n" for number in range(42_000))
     folder = example(tmp_path, "block-list")

@@ -91,7 +91,8 @@ def from_elsewhere(cluster, source):
     return connection
 
 
-@pytest.mark.parametrize("comes_first", [pytest.param("good", marks=pytest.mark.slow), "bad"])
+@pytest.mark.slow
+@pytest.mark.parametrize("comes_first", ["good", "bad"])
 def test_ten_thousand_bad_requests_refuse_their_sender_alone(one, tmp_path, comes_first):
     """10,000 requests that trap, from one caller, while others send good ones: refused of those 0.
     """

@@ -3,12 +3,15 @@
 import os
 import shutil
 
+import pytest
+
 from cluster import BINARY, ROOT, quell
 from scripts import ENGINE, needs_engine, project
 
 pytestmark = needs_engine
 
 
+@pytest.mark.slow
 def test_only_intact_and_protected_code_is_used(tmp_path):
     program = shutil.copy(BINARY, tmp_path)
     (tmp_path / "wasmtime").symlink_to(ROOT / ".build" / "wasmtime")

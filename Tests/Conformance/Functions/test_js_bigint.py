@@ -30,6 +30,7 @@ def test_bigint_agrees_with_node():
     assert [pair for pair in zip(found, expected, strict=True) if pair[0] != pair[1]][:3] == []
 
 
+@pytest.mark.slow
 def test_a_deployed_script_outlives_a_change_of_the_engine(tmp_path):
     """Also on a node that must fetch it. The earlier engine words one error differently."""
     earlier = shutil.copy(BINARY, tmp_path)

@@ -31,6 +31,7 @@ def test_a_new_function_passes_its_tests(tmp_path, name):
     assert rows[-1]["fixture"].startswith("src/index.test.ts: ")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("language", ["ts", "js"])
 def test_the_templates_are_well_typed(tmp_path, language):

@@ -66,6 +66,7 @@ def test_commands_remember_a_verified_library_and_nodes_do_not(tmp_path):
     assert not is_accepted()
 
 
+@pytest.mark.slow
 @needs_engine
 @pytest.mark.integration
 def test_the_long_term_line_runs_and_doctor_knows_each_end_of_support(tmp_path):

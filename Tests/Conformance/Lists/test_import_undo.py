@@ -244,6 +244,7 @@ def test_an_undo_by_id_keeps_what_an_import_without_one_wrote(tmp_path):
         assert decisions(Api(node), early, late) == ["deny", "allow"]
 
 
+@pytest.mark.slow
 def test_a_large_undo_leaves_room_for_the_api(fresh):
     """The other imports' rows are written again, far more of them than a node keeps in memory."""
     node = fresh().node

@@ -6,6 +6,8 @@ import shutil
 import threading
 
 
+import pytest
+
 from api import Api
 from cluster import address, eventually, quell
 from interrupted import held_at, kill_import
@@ -89,6 +91,7 @@ def cut_off(cluster, list_file, rows=400_000):
     return kill_import(cluster, list_file, list_file.read_text().split()[-1], *NEWS)
 
 
+@pytest.mark.slow
 def test_import_goes_on_only_with_its_own_rows(fresh, tmp_path):
     """Another cluster, a changed list, other options, a journal that names no cluster: the first
     row is the first again, and one line says why."""

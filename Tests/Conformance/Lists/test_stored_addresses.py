@@ -209,6 +209,7 @@ def test_node_client(own, tmp_path):
     assert page["recipients"] == listed(own)[:2] and "address" in change
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_console(own, tmp_path):
     from browser import Browser

@@ -354,6 +354,7 @@ def swaks(node, box):
     return "250 2.0.0 Quell: suppressed, unsubscribe" in done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("victim", [2, 0], ids=["another", "the one that answers"])
 @pytest.mark.integration
 def test_a_voter_dies_meanwhile(fresh, victim):

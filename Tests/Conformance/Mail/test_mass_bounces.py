@@ -83,6 +83,7 @@ def _firing(three, tmp_path):
         yield lambda: [alert["alertname"] for alert in query('ALERTS{alertstate="firing"}')]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_provider_calls_everybody_unknown(three, firing):
     """Nobody stays suppressed for good, the alert fires, and one command takes it back."""

@@ -276,6 +276,7 @@ def test_resets_overtake_a_newsletter_of_the_same_sender(start):
     assert {mail.sender for mail in relay.provider.mails[1:]} == {"hello@example.com"}
 
 
+@pytest.mark.slow
 def test_logins_own_relays_and_large_mail(start, tmp_path):
     """The login also classifies a message that made the second pass."""
     with Sink() as own:

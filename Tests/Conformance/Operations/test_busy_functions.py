@@ -165,12 +165,14 @@ def drain_and_stop_during_opt_outs(hook):
     return people
 
 
+@pytest.mark.slow
 def test_a_drained_node_may_stop_only_after_its_queued_calls(hook):
     people = drain_and_stop_during_opt_outs(hook)
     restart(hook)
     assert {Api(hook.node, hook.key).decision(person) for person in people} == {"deny"}
 
 
+@pytest.mark.slow
 def test_a_drained_cache_node_delivers_its_queued_opt_outs_before_it_stops(tmp_path):
     with webhook(tmp_path, caches=1) as hook:
         people = drain_and_stop_during_opt_outs(hook)
@@ -256,6 +258,7 @@ def test_departed_calls_are_dropped_only_beyond_half_of_the_connections(hook):
     assert 45 <= stored() < 60
 
 
+@pytest.mark.slow
 def test_departed_calls_leave_room_for_other_large_bodies(hook):
     node = hook.node
     path, body, headers = hook.request("basic", hook.call_work)

@@ -235,6 +235,7 @@ def test_lift_a_person_with_evidence(browser, three):
     assert browser.driver.execute_script("return document.images.length") == 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_support_turns_one_topic_back_on(browser, three):
     """The wide opt-out stays, and so does one that arrives while the dialog is open."""
@@ -272,6 +273,7 @@ def test_support_turns_one_topic_back_on(browser, three):
         look(browser, "exception")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_team_finds_no_button_that_changes(browser, three):
     """A log-in of scope `view` sees its people, and nothing that it may not press."""
@@ -291,6 +293,7 @@ def test_team_finds_no_button_that_changes(browser, three):
     browser.reads("You are logged out.")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_roll_a_function_back(browser, three, tmp_path):
     """The version before serves again."""
@@ -379,6 +382,7 @@ def test_support_changes_recipients_only(three):
         problem(ask(node, key, "/v1/preferences", "PUT", change, tenant=tenant), 403)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_deliverability(browser, fresh, tmp_path):
     """The page plots a tenant's counts; it and the HTML report pass axe-core in both schemes."""
@@ -414,6 +418,7 @@ def test_deliverability(browser, fresh, tmp_path):
         assert browser.findings() == [] and browser.complaints() == [] and not browser.overflows()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_gmail_does_not_dilute_the_complaint_rate(browser, fresh):
     one = fresh()
@@ -438,6 +443,7 @@ def test_gmail_does_not_dilute_the_complaint_rate(browser, fresh):
     assert browser.findings() == [] and not browser.overflows()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_repair_with_its_differences(browser, three, tmp_path):
     """Marks that are missing on one node are counted, then mended."""
@@ -459,6 +465,7 @@ def test_repair_with_its_differences(browser, three, tmp_path):
     eventually(victim.is_ready, "n3 trusts itself again")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_lists_of_many_tenants(browser, fresh):
     """The page loads 20 tenants; the search reaches the others, and survives adding a stream."""

@@ -123,6 +123,7 @@ def test_figures_name_their_node_and_region(site):
     assert found["c1"] == (cache["id"], "eu")
 
 
+@pytest.mark.slow
 def test_a_handler_that_fails_in_one_region(browser, site):
     enter(browser, site.node, site.admin_key)
     go(browser, "Functions")
@@ -213,6 +214,7 @@ def test_a_rule_that_denies_everything(browser, site):
     admin(site, site.node, "POST", "/v1/functions/shadow", {"name": "strict", "percent": 0})
 
 
+@pytest.mark.slow
 def test_a_shadow_that_loses_opt_outs(browser, site, shadow):
     enter(browser, site.node, site.admin_key)
     browser.reads("hook runs a shadow", "The shadow loses opt-outs.")
@@ -361,6 +363,7 @@ def test_a_node_that_hangs_turns_the_page_grey(browser, site):
     eventually(lambda: refresh(browser) or "out of date" not in browser.text(), "current data")
 
 
+@pytest.mark.slow
 def test_nodes_that_are_down_are_grey(browser, site, shadow):
     """This test comes last, because it leaves three nodes down."""
     post(site.nodes[2], "fine")

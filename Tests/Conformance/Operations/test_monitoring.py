@@ -125,6 +125,7 @@ def test_the_probe_tells_what_somebody_outside_meets(cluster, node, tmp_path):
     assert probe(absent) == (1, "0", True)
 
 
+@pytest.mark.slow
 def test_the_probe_ignores_one_dead_voter(fresh, tmp_path):
     """The manual's command works with TLS. A node that still allows the mail is an outage."""
     three = fresh("--tls", nodes=3)

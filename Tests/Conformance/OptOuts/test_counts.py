@@ -219,6 +219,7 @@ def test_too_many_tags_are_refused(fresh):
     eventually(lambda: counted(api.node, "tag", tag="other") == {"other": 1}, "it counts as other")
 
 
+@pytest.mark.slow
 def test_counts_survive_retries_a_kill_and_a_new_disk(fresh):
     three = fresh(nodes=3)
     domains = ("gmail.com", "outlook.com", "yahoo.com", "icloud.com", "own.example")

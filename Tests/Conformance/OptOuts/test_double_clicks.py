@@ -186,6 +186,7 @@ def test_every_control_of_every_page(browser, fresh, tmp_path, name, links, cont
             assert count >= controls
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_all_mail_and_the_link_to_the_choices(browser, cluster):
     """The first page takes a click at once, and Undo a second later, or at once by keyboard."""

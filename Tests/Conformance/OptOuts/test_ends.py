@@ -115,6 +115,7 @@ def test_the_command_line_has_until(cluster):
     assert told.returncode != 0 and "never expires" in told.stderr, told
 
 
+@pytest.mark.slow
 def test_what_a_page_adds_ends_too(fresh, tmp_path):
     """What a function behind a link stages gets its end from the host, as any other mark does."""
     made = fresh()

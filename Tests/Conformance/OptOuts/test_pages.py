@@ -67,6 +67,7 @@ def test_all_pages_at_once(acme):
         assert other.header("content-security-policy").endswith("; img-src data:")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_right_to_left(acme, tmp_path):
     """In the tenant's words for who reads them; in a browser, with no finding of axe-core."""

@@ -310,6 +310,7 @@ def test_a_broken_page_loses_no_choice(as_wasm):
         lambda: as_wasm.function("preferences").get("error"), "the failure is told")
 
 
+@pytest.mark.slow
 def test_a_deployed_page(tmp_path):
     """A copy of Functions/preferences, changed and deployed, is what people see; it can go back."""
     with Cluster(tmp_path / "dev", "--worker-threads", "1") as cluster:

@@ -188,6 +188,7 @@ def test_in_a_browser(shop, window):
     look("already", link)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @needs_engine
 def test_a_survey_in_a_browser(shop, window, tmp_path):

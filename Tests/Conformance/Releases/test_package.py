@@ -247,6 +247,7 @@ def with_simulations(page: str) -> list[tuple[str, list[str]]]:
     return steps
 
 
+@pytest.mark.slow
 def test_move_to_quell(packages, tmp_path):
     """The guide works as printed, from the installed package and its one settings file."""
     if subprocess.run(["unshare", "--mount", "--net", "true"], check=False).returncode:

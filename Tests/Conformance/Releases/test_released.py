@@ -8,7 +8,7 @@ import pytest
 from api import Api, call, visit
 from clock import clock_at
 from cluster import eventually
-from samples import KILLED, SAMPLE_DAY, accept, exported, running, since, unpack
+from samples import KILLED, SAMPLE_DAY, accept, exported, once_per_format, running, unpack
 
 # The time and method of each sample's consents, by commit. Release 0.1.0 stored no time.
 CONSENTS = {
@@ -42,7 +42,7 @@ def consents(api, told):
         for consent in mark.get("consents", ())]
 
 
-@pytest.mark.parametrize("name", since(1))
+@pytest.mark.parametrize("name", once_per_format(1))
 def test_what_a_release_wrote_is_there(name, tmp_path):
     """Settings, marks, links and functions. Copied directories count as put back, so nobody is
     allowed before `quell recover accept`; whoever was denied is."""

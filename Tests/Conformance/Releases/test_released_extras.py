@@ -53,7 +53,9 @@ def test_pages_keep_the_settings_of_the_tenant(sample):
         assert told["pages"]["name"] in visit(node, "GET", told["link"].removeprefix("/u/")).text
 
 
-@pytest.mark.parametrize("form", ["greet.qfn", "greet"], ids=["built", "source"])
+@pytest.mark.parametrize("form", [
+    pytest.param("greet.qfn", id="built"),
+    pytest.param("greet", id="source", marks=pytest.mark.slow)])
 def test_the_function_deploys_to_a_new_cluster(sample, fresh, form):
     _, extra, told = sample
     cluster = fresh()

@@ -64,6 +64,7 @@ def test_a_cache_node_of_format_5_starts_and_gets_an_outbox(tmp_path):
         eventually(lambda: Api(cluster.node).decision(told["allowed"]) == "deny", "the click")
 
 
+@pytest.mark.slow
 def test_no_test_gets_a_port_that_a_sample_remembers(monkeypatch):
     remembered = {
         int(port) for archive in SAMPLES.rglob("*.tar.gz")

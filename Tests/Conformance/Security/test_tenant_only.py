@@ -139,6 +139,7 @@ def test_the_session_reports_a_frequency_cap(fresh):
     eventually(lambda: whoami(node, key).json()["rules_active"], "the cap is active")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_console_offers_only_usable_pages(node, tmp_path):
     """A bookmark of the Health page opens the Recipient page, and no request is refused."""

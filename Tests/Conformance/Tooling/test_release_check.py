@@ -51,6 +51,7 @@ def check(tmp_path):
     return run
 
 
+@pytest.mark.slow
 def test_resuming(check, tmp_path):
     order = tmp_path / ".build" / "interrupt-test_container"
     order.touch()

@@ -274,6 +274,7 @@ def test_lint_finds(repository, name):
     assert (code, last) == (1, "0 passed, 1 failed, 0 skipped") and name in output, output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name, text, tool", [
     ("Clients/Python/quell_client/late.py", "def untyped(a):\n    return a\n", "no-untyped-def"),
     ("Runtime/CConsole/late.js", "document.title.toFixed();\n", "TS2551"),
