@@ -16,15 +16,6 @@ import Wire
 import WorkerCore
 
 extension RecordRoutes {
-    /// The member `evidence` of a consent, sealed for its mark; equal for all ways to write it.
-    func evidence(
-        _ body: JSONValue,
-        of mark: MarkKey,
-        _ tenant: KnownTenant
-    ) throws -> [UInt8] {
-        try tenant.sealed(evidence: try evidenceText(body), of: mark)
-    }
-
     /// The member `evidence` of a request, checked and in its canonical form.
     func evidenceText(_ body: JSONValue) throws -> [UInt8] {
         guard let evidence = body["evidence"], evidence.members != nil,
@@ -70,7 +61,7 @@ extension KnownTenant {
 }
 
 extension WorkerContext {
-    /// Sealed evidence of a consent; that of an exception names the covered writes, if they fit.
+    /// Sealed evidence of a consent, which names the covered writes if they fit.
     ///
     /// Times alone cannot tell the audit whether a consent saw an opt-out that raced with it.
     func sealed(
@@ -79,14 +70,12 @@ extension WorkerContext {
         covering writes: [Dot],
         _ tenant: KnownTenant
     ) throws -> [UInt8] {
-        if record.reason.isException {
-            let ids: JSONValue = .array(writes.map { JSONValue.string($0.historyID) })
-            let text: [UInt8] = evidence + Array("\n\(ids.text)".utf8)
-            if text.count <= Suppression.Limits.evidenceBytes,
-                let whole = try? tenant.sealed(evidence: text, of: record)
-            {
-                return whole
-            }
+        let ids: JSONValue = .array(writes.map { JSONValue.string($0.historyID) })
+        let text: [UInt8] = evidence + Array("\n\(ids.text)".utf8)
+        if text.count <= Suppression.Limits.evidenceBytes,
+            let whole = try? tenant.sealed(evidence: text, of: record)
+        {
+            return whole
         }
         return try tenant.sealed(evidence: evidence, of: record)
     }

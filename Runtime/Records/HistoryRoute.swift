@@ -177,6 +177,8 @@ package struct HistoryRoute {
                 past.filter { $0.key == person.erasure }.map(\.liftedMillis).max() ?? 0
             fromMillis = erasure.suppressions.isEmpty && end > 1 ? max(from, end) : nil
         }
+        let ring: TokenKeyRing = tenant.ring
+        proofs.sort { $0.millis < $1.millis }
         var all: [Happening] = []
         for (key, mark) in marks {
             for one in mark.suppressions {
@@ -194,8 +196,18 @@ package struct HistoryRoute {
             var line = Happening(key: one.key, dot: dot, millis: suppression.time.wallMillis)
             line.suppression = suppression
             line.liftedMillis = past.lifted(one)
-            line.stands =
-                !(mark(one.key)?.covers(dot) ?? false) && suppression.isLive(atSeconds: seconds)
+            let isRemoved: Bool = mark(one.key)?.covers(dot) ?? false
+            line.stands = !isRemoved && suppression.isLive(atSeconds: seconds)
+            // A later consent does not rewrite a replaced row, which a ledger may have sealed.
+            if isRemoved, one.liftedMillis == 0,
+                let first = proofs.first(where: {
+                    $0.key == one.key && $0.mayCover(suppression, ring)
+                }),
+                first.namedWrites(ring) != nil,
+                line.liftedMillis == 0 || first.millis < line.liftedMillis
+            {
+                line.liftedMillis = first.millis
+            }
             all.append(line)
         }
         for proof in proofs {
@@ -203,8 +215,6 @@ package struct HistoryRoute {
             line.proof = proof
             all.append(line)
         }
-        let ring: TokenKeyRing = tenant.ring
-        proofs.sort { $0.millis < $1.millis }
         for at in all.indices {
             let one: Happening = all[at]
             all[at].actor = try actor(of: one)

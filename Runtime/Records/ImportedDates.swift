@@ -22,14 +22,17 @@ extension SuppressingDot {
 }
 
 extension Proof {
-    /// Whether this consent can be the one that made its exception cover a write.
+    /// The IDs of the writes that this consent covers; nil if its evidence does not name them.
+    func namedWrites(_ ring: TokenKeyRing?) -> [JSONValue]? {
+        let undo: JSONValue? = try? JSONValue(parsing: ConsentAuthor.removed(from: evidence))
+        if undo?["import"] != nil, let covers = undo?["covers"] { return covers.array }
+        return ring.flatMap { lines($0).dropFirst().first?.array }
+    }
+
+    /// Whether this consent can be the one that removed a write, or made its exception cover it.
     func mayCover(_ write: SuppressingDot, _ ring: TokenKeyRing?) -> Bool {
         guard millis >= write.writtenMillis else { return false }
-        // The undo of an import says how far it extended the exception.
-        let undo: JSONValue? = try? JSONValue(parsing: ConsentAuthor.removed(from: evidence))
-        var named: JSONValue? = undo?["import"] == nil ? nil : undo?["covers"]
-        if named == nil, let ring { named = lines(ring).dropFirst().first }
-        guard let covers = named?.array else { return true }
+        guard let covers = namedWrites(ring) else { return true }
         let run: Substring = Dot(origin: write.dot.origin, sequence: 0).historyID.dropLast()
         return covers.compactMap(\.string).contains { id in
             id.hasPrefix(run) && UInt64(id.dropFirst(run.count)) ?? 0 >= write.dot.sequence

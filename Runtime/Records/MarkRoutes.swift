@@ -171,8 +171,9 @@ package struct RecordRoutes {
             answer.needsObserved(ids, stops: try worker.stops(of: subject, at: place, tenant))
             return .answered
         }
-        let evidence = try evidence(body, of: mark, tenant)
+        let text: [UInt8] = try evidenceText(body)
         let dots = try observedDots(observed, mark, tenant)
+        let evidence = try worker.sealed(evidence: text, of: mark, covering: dots, tenant)
         let left = try standing(mark).filter { !dots.contains($0) }
             .map { worker.consentID(tenant: tenant.id, mark, $0) }
         let before: Mark = try worker.view.mark(mark) ?? Mark()

@@ -173,8 +173,8 @@ package final class ImportUndoJob: FencedUndoJob {
             }
             let removal: ImportRemoval = removal(in: mark, undone, atSeconds: seconds)
             guard removal.isListed || !rows.isEmpty else { continue }
+            let isKept: Bool = removal.remains || !rows.isEmpty
             if removal.isListed {
-                let isKept: Bool = removal.remains || !rows.isEmpty
                 let stream: KnownStream? = worker.catalog.tenant(tenant)?.streams.first {
                     $0.id == key.scope.stream
                 }
@@ -198,7 +198,9 @@ package final class ImportUndoJob: FencedUndoJob {
                 kept.append((key, plan, gone, removal.covers))
             }
             if !removal.covers.isEmpty {
-                consents.append(.consent(key, covers: removal.covers, evidence: note.evidence))
+                let evidence: [UInt8] =
+                    isKept ? note.evidence(covering: removal.covers) : note.evidence
+                consents.append(.consent(key, covers: removal.covers, evidence: evidence))
             }
         }
         if isRead, !skipped.isEmpty { throw StorageError.corrupt("a record has vanished") }
@@ -319,9 +321,9 @@ package struct ImportUndoNote {
         summary = json
     }
 
-    /// The evidence of an exception that the undo extends to these writes.
+    /// The evidence of a consent or an exception that names these writes, if they fit.
     ///
-    /// A history needs them, because such an exception may leave a newer write uncovered.
+    /// A history needs them wherever the undo leaves another write uncovered.
     func evidence(covering writes: [Dot]) -> [UInt8] {
         var member: [UInt8] = []
         member.appendJSON { json in
@@ -332,7 +334,8 @@ package struct ImportUndoNote {
             json.endArray()
             json.endObject()
         }
-        return evidence.dropLast() + [UInt8(ascii: ",")] + member.dropFirst()
+        let whole: [UInt8] = evidence.dropLast() + [UInt8(ascii: ",")] + member.dropFirst()
+        return whole.count <= Suppression.Limits.evidenceBytes ? whole : evidence
     }
 
     package func auditEntry(atMillis millis: UInt64) -> Draft {

@@ -123,3 +123,20 @@ def test_a_repeated_consent_lifts_nothing(three):
     assert again.returncode == 0 and again.stdout.startswith("nothing to remove"), again
     assert api.consent(reader, [id]).json() == {
         "covered": 1, "already": 1, "left": [], "stopped_by": []}
+
+
+def test_a_consent_dates_an_opt_out_that_a_repeat_has_replaced(three):
+    """A checkpoint comes between the repeat and the consent; the next consent keeps that time."""
+    reader, api = address(), Api(three.node)
+    first, second = (api.suppress(reader)["id"] for _ in range(2))
+    three.settle()
+    assert api.consent(reader, [first]).status == 200
+    replaced, repeat, consent = history(api, reader)
+    assert replaced.get("lifted") == consent["at"] and not replaced["stands"]
+    assert repeat["stands"] and "lifted" not in repeat
+    three.settle()
+    assert api.consent(reader, [second]).status == 200
+    three.settle()
+    for node in three.nodes:
+        replaced, repeat, *consents = history(Api(node), reader)
+        assert [replaced["lifted"], repeat["lifted"]] == [one["at"] for one in consents]

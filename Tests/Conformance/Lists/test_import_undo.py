@@ -175,6 +175,17 @@ def test_overlapping_imports_are_undone_in_any_order(api, node, order):
     assert undo(node, ids[order[-1]]) == (2, 0) and api.decision(shared) == "allow"
 
 
+def test_an_undo_names_what_it_removes_if_the_record_stays(api, node):
+    """The history dates the removal by it if a checkpoint comes between the undo's two writes."""
+    shared = address()
+    ids = [post(node, [shared, address()]) for _ in range(2)]
+    assert undo(node, ids[0]) == (1, 1)
+    *writes, consent = api.ok("GET", f"/v1/history?address={shared}")["history"]
+    removed = [write for write in writes if not write["stands"]]
+    assert consent["evidence"].get("covers") == [removed[-1]["id"]]
+    assert {write["lifted"] for write in removed} == {consent["at"]}
+
+
 def test_repeats_within_an_import_and_too_many_imports(api, node):
     """One import may name somebody any number of times; of too many imports, none lifts them."""
     repeated, crowded = address(), address()
