@@ -5,11 +5,11 @@ import contextlib
 import itertools
 import statistics
 import time
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 
 from api import FORM, ONE_CLICK, Api, one_click
 from balancers import filled, started
-from busy_webhook import CREDENTIALS, BusyWebhook, Request, timed
+from busy_webhook import CREDENTIALS, BusyWebhook, Request
 from cluster import Node, address, call, eventually, is_heard, split
 from processes import Failed
 from rules import new_tenant
@@ -118,6 +118,13 @@ def flood_row(session: Session, name: str, title: str) -> Row:
             failed = asyncio.run(failed_beside_flood(target, nodes[0], hook.request("basic", work)))
     return Row("fairness", f"clicks and checks that fail behind {title} beside 500 calls a second",
                f"{failed} of 20", goal="0", is_met=not failed)
+
+
+def timed(action: Callable[[], object]) -> float:
+    """The seconds that an action takes."""
+    begun = time.monotonic()
+    action()
+    return time.monotonic() - begun
 
 
 def deployed(session: Session, node: Node) -> tuple[BusyWebhook, int]:

@@ -4,8 +4,8 @@ import base64
 import hashlib
 import hmac
 import json
+import statistics
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 from cluster import Cluster, call, eventually, quell
@@ -67,14 +67,14 @@ class BusyWebhook:
 
     def work_for(self, milliseconds: float) -> int:
         """The `work` for which a call takes about that long on an idle core of this machine."""
+        cpu_clock = ~self.node.pid << 3 | 2  # What clock_getcpuclockid(3) returns on Linux.
+
+        def cost(work: int) -> float:
+            """In CPU seconds, because on a busy machine every call also waits for a core."""
+            before = time.clock_gettime(cpu_clock)
+            call(self.node.http, "POST", *self.request("nothing", work))
+            return time.clock_gettime(cpu_clock) - before
+
         def seconds(work: int) -> float:
-            return min(timed(lambda: call(self.node.http, "POST", *self.request("nothing", work)))
-                       for _ in range(15))
+            return statistics.median(cost(work) for _ in range(15))
         return int(40 * milliseconds / max(seconds(40_000) - seconds(0), 0.001))
-
-
-def timed(action: Callable[[], object]) -> float:
-    """The seconds that an action takes."""
-    begun = time.monotonic()
-    action()
-    return time.monotonic() - begun
