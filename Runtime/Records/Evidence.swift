@@ -91,12 +91,6 @@ extension Proof {
         let others: [String] = ["undo", "import taken back", "imported exception", "probation"]
         return !others.contains(json["method"]?.string ?? "")
     }
-
-    /// The evidence, and then perhaps the covered write IDs; empty if it cannot be opened.
-    func lines(_ ring: TokenKeyRing) -> [JSONValue] {
-        guard let text = try? ring.openEvidence(evidence, of: key) else { return [] }
-        return text.split(separator: 0x0A).compactMap { try? JSONValue(parsing: Array($0)) }
-    }
 }
 
 extension JSONWriter {

@@ -198,15 +198,10 @@ package struct HistoryRoute {
             line.liftedMillis = past.lifted(one)
             let isRemoved: Bool = mark(one.key)?.covers(dot) ?? false
             line.stands = !isRemoved && suppression.isLive(atSeconds: seconds)
-            // A later consent does not rewrite a replaced row, which a ledger may have sealed.
-            if isRemoved, one.liftedMillis == 0,
-                let first = proofs.first(where: {
-                    $0.key == one.key && $0.mayCover(suppression, ring)
-                }),
-                first.namedWrites(ring) != nil,
-                line.liftedMillis == 0 || first.millis < line.liftedMillis
+            if isRemoved, let millis = one.removedMillis(by: proofs, ring),
+                line.liftedMillis == 0 || millis < line.liftedMillis
             {
-                line.liftedMillis = first.millis
+                line.liftedMillis = millis
             }
             all.append(line)
         }

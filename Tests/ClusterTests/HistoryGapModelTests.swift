@@ -250,8 +250,13 @@ private struct HistoryModel {
         horizon = max(horizon, now - UInt64(5 + dice.below(5)))
         let limit: UInt64 = horizon
         for at in nodes.indices {
-            nodes[at].past = nodes[at].past.filter { (_, row) in
-                !(2..<limit).contains(number(row.value.suffix(8)))
+            let old: [ModelWrite] = writes.filter {
+                $0.millis < limit && nodes[at].consents[$0.dot] != nil
+            }
+            nodes[at].past = nodes[at].past.filter { (dot, row) in
+                let removed: UInt64 = number(row.value.suffix(8))
+                if removed == 0 { return !old.contains { $0.mark.covers(dot) } }
+                return !(2..<limit).contains(removed)
             }
             nodes[at].consents = nodes[at].consents.filter { number($0.value.value[...]) >= limit }
         }

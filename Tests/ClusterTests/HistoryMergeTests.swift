@@ -158,4 +158,20 @@ struct HistoryMergeTests {
         #expect(stores(one.past(1, at: 3_000, removed: 1), removed))
         #expect(stores(one.past(1, at: 10, removed: 3_000), removed))
     }
+
+    @Test("retention refuses a replaced write that a consent may have removed before the horizon")
+    func replacedAndRemoved() {
+        func isStored(consentAt millis: UInt64) -> Bool {
+            let own: [HistoryRow] = [
+                one.past(2, at: 20, removed: 3_000), one.consent(3, at: millis),
+                one.consent(4, at: 3_000),
+            ]
+            return !merge([one.past(1, at: 10, removed: 0)], into: own, horizon: 2_000) {
+                $0.mark = Mark(covering: [HistoryRows.dot(2)])
+            }.rows.isEmpty
+        }
+        #expect(!isStored(consentAt: 30))
+        #expect(isStored(consentAt: 5))
+        #expect(isStored(consentAt: 2_500))
+    }
 }

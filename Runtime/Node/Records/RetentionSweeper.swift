@@ -10,6 +10,7 @@ import NodeConfig
 import NodeShared
 import Storage
 import Suppression
+import Token
 
 /// Applies the retention rules and the erasures of tenants to the store.
 final class RetentionSweeper {
@@ -69,9 +70,14 @@ final class RetentionSweeper {
             nowMillis: node.now().wallMillis
         )
         var expiry: Expiry = Expiry(horizons: all)
+        var rings: [TenantID: TokenKeyRing] = [:]
         for id in all.keys {
+            rings[id] = node.catalog.tenant(id)?.ring
             let storage: AddressStorage? = node.catalog.tenant(id)?.settings.addresses
             expiry.futureHorizons[id] = storage?.futureHorizon(nowMillis: node.now().wallMillis)
+        }
+        expiry.removedMillis = { [rings] write, consents in
+            rings[write.key.person.tenant].flatMap { write.removedMillis(by: consents, $0) }
         }
         if !all.isEmpty { node.store.expire(expiry) }
     }

@@ -148,12 +148,15 @@ private struct RowExpiry {
     private let horizonMillis: UInt64
     /// Consents before this time were superseded before the horizon.
     private let supersededMillis: UInt64
+    /// The time of the last consent before the horizon; 0 without one.
+    private let consentMillis: UInt64
 
     init(_ rows: [HistoryRow], _ mark: Mark, horizonMillis: UInt64) {
         past = rows.compactMap(\.past)
         self.mark = mark
         self.horizonMillis = horizonMillis
         var times: [UInt64] = rows.filter { $0.kind == .consent }.map(\.time)
+        consentMillis = times.filter { $0 < horizonMillis }.max() ?? 0
         times += past.filter { !$0.isImport && $0.expiresSeconds == 0 }.map(\.millis)
         times += mark.suppressions.filter { $0.source != .imported && $0.expiresSeconds == 0 }
             .map(\.time.wallMillis)
@@ -166,6 +169,8 @@ private struct RowExpiry {
         if one.expiresSeconds > 0, min(one.expiresSeconds, .max / 1_000) * 1_000 < horizonMillis {
             return true
         }
+        // Only its encrypted evidence says whether that consent removed a replaced write.
+        if one.removedMillis == 0, mark.covers(one.dot), consentMillis > one.millis { return true }
         let later: [PastFields] = past.filter {
             $0.dot.origin == one.dot.origin && $0.dot.sequence >= one.dot.sequence
         }

@@ -23,6 +23,9 @@ public struct Expiry: Sendable {
     /// By tenant: stored addresses dated after this time are deleted too.
     public var futureHorizons: [TenantID: UInt64] = [:]
 
+    /// Dates the removal of a replaced write from its record's consents, which are encrypted.
+    public var removedMillis: @Sendable (PastSuppression, [Proof]) -> UInt64? = { _, _ in nil }
+
     /// Begins a pass.
     public init(horizons: [TenantID: [Reason: UInt64]]) {
         self.horizons = horizons
@@ -56,7 +59,9 @@ public struct Expiry: Sendable {
             {
                 isAnyGone = true
             }
-            if try transaction.expire(bytes, before: horizon, state.tables) { isAnyGone = true }
+            if try transaction.expire(bytes, before: horizon, state.tables, removedMillis) {
+                isAnyGone = true
+            }
         }
         if isAnyGone { try transaction.commit() }
         place = isThrough ? [] : from
@@ -99,7 +104,8 @@ extension WriteTransaction {
     fileprivate func expire(
         _ key: [UInt8],
         before horizon: UInt64,
-        _ tables: StateTables
+        _ tables: StateTables,
+        _ removedMillis: (PastSuppression, [Proof]) -> UInt64?
     ) throws(StorageError) -> Bool {
         let past: [PastSuppression] = try rows(of: key, in: tables.history, PastSuppression.init)
         let proofs: [Proof] = try rows(of: key, in: tables.evidence, Proof.init)
@@ -108,10 +114,12 @@ extension WriteTransaction {
             case .intact = try read(key, in: tables.marks, into: &buffer),
             let mark = decodedMark(buffer)
         else { return false }
+        let old: [Proof] = proofs.filter { $0.millis < horizon }
         var isAnyGone: Bool = false
         for one in past {
             let ends: [UInt64] = [
                 past.lifted(one), min(one.suppression.expiresSeconds, .max / 1_000) * 1_000,
+                mark.covers(one.suppression.dot) ? removedMillis(one, old) ?? 0 : 0,
             ]
             guard ends.contains(where: { $0 > 1 && $0 < horizon }) else { continue }
             try delete(key + one.suppression.dot.key, in: tables.history)

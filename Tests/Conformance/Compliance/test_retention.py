@@ -48,6 +48,29 @@ def test_only_what_has_ended_goes(fresh, tmp_path):
     assert "unsubscribe=30d" in quell("trail", "--cluster", one.file).stdout
 
 
+def test_a_replaced_opt_out_counts_from_the_consent_that_removed_it(fresh, tmp_path):
+    """`events` waits for a checkpoint, which stores the first opt-out as replaced, not removed."""
+    one, ledger = fresh(), tmp_path / "ledger"
+    api, early, late = Api(one.node), address(), address()
+    firsts = {reader: api.suppress(reader)["id"] for reader in (early, late)}
+    for reader in firsts:
+        api.suppress(reader)
+        assert events(one.node, reader) == ["suppressed"] * 2
+    seal(one, ledger)
+    retention(one, "unsubscribe=30d")
+    assert api.consent(early, [firsts[early]]).status == 200
+    seal(one, ledger)
+    clock = later(one, 29, tmp_path)
+    assert api.consent(late, [firsts[late]]).status == 200
+    seal(one, ledger, env=clock)
+
+    clock = later(one, 31, tmp_path)
+    eventually(lambda: events(one.node, early) == ["suppressed", "lifted"], "the repeat alone")
+    assert events(one.node, late) == ["suppressed", "suppressed", "lifted"]
+    assert [api.decision(reader) for reader in firsts] == ["deny"] * 2
+    assert "deleted by a retention rule" in seal(one, ledger, env=clock)
+
+
 def test_it_excuses_nothing_else(fresh, tmp_path):
     """A seal misses an opt-out or a consent in force however old, and what has ended of late."""
     one, ledger = fresh(), tmp_path / "ledger"
