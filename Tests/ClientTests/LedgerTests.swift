@@ -145,6 +145,33 @@ struct LedgerTests {
         #expect(sealing.findings.isEmpty && sealing.expiredCount == 2)
     }
 
+    @Test("after its rows expire, an omitted repeat is excused only by a later active opt-out")
+    func repeatAfterExpiry() throws {
+        let day: UInt64 = 86_400_000
+        let first: [UInt8] = told(.imported, 1)
+        let stored: [UInt8] = first + told(.importedRow, 1)
+        let consent: [UInt8] = told(.dated, 4, millis: 2 * day)
+        let pages: [[UInt8]] = [
+            told(.standing, 2) + stored + told(.imported, 2),
+            told(.standing, 3) + told(.covered, 1) + stored + told(.imported, 3) + consent,
+        ]
+        var ledger = Seals()
+        for (days, page) in zip(UInt64(1)..., pages) {
+            let sealing = try round(ledger, page)
+            #expect(sealing.findings.isEmpty)
+            try ledger.add(sealing, atMillis: days * day)
+        }
+        var permitted = PermittedDeletions()
+        permitted.horizons = [0x0101_0101_0101_0101: [Reason.unsubscribe.raw: 10 * day]]
+        func missing(_ page: [UInt8]) throws -> [UInt64] {
+            try round(ledger, page, permitting: permitted).findings.map(\.fact.place.dot.sequence)
+        }
+        #expect(try missing(told(.imported, 3) + consent).isEmpty)
+        #expect(try missing(consent).sorted() == [2, 3])
+        let ended: [UInt8] = told(.imported, 5) + told(.importedRow, 5)
+        #expect(try missing(ended + consent).sorted() == [2, 3])
+    }
+
     @Test("all facts of a recipient are compared together, and acts of admins each by itself")
     func groups() throws {
         func group(_ fact: [UInt8]) throws -> UInt64 {

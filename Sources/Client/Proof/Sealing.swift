@@ -145,12 +145,18 @@ public struct Sealing: Sendable {
             if !place.isReached(by: standing[key]?.filter { $0.node == place.node }) {
                 ended[LedgerFact.Place(node: 0, key: key, dot: place.dot)] = node
             }
-            if fact.content.kind == .importedRow { reimported.insert(key) }
-            let rows = Rows(node: fact.place.node, key: key)
-            pastCounts[rows, default: 0] += 1
-            if pastCounts[rows] == Sealing.pastCount { crowded.insert(key) }
+            countPastRow(place, fact.content.kind)
         case .datedRow, .damaged: break
         }
+    }
+
+    /// Notes the records whose rows show that a node may have left repeats out.
+    private mutating func countPastRow(_ place: LedgerFact.Place, _ kind: LedgerFact.Kind) {
+        guard kind == .pastRow || kind == .importedRow else { return }
+        if kind == .importedRow { reimported.insert(place.key) }
+        let rows = Rows(node: place.node, key: place.key)
+        pastCounts[rows, default: 0] += 1
+        if pastCounts[rows] == Sealing.pastCount { crowded.insert(place.key) }
     }
 
     private mutating func compare(_ fact: LedgerFact, _ millis: UInt64) -> LedgerFinding.Kind? {
@@ -188,16 +194,27 @@ public struct Sealing: Sendable {
     ///   - read: names of the nodes that were read to their end, by id.
     ///   - isWhole: they are all. Else what they lack may be on another one.
     public mutating func finish(read: [UInt64: String], isWhole: Bool) {
-        let successors: [MarkKey: [Dot]] = successors
+        let successors: [MarkKey: [LedgerFact.Place]] = successors
+        // Rows that may have expired still explain the repeats that were left out after them.
+        for (place, sealed) in ledger.facts where !sealed.isSeen && hasExpired(place, sealed, []) {
+            countPastRow(place, sealed.content.kind)
+        }
         for (place, sealed) in ledger.facts {
             guard place.node == 0 ? isWhole : read[place.node] != nil else { continue }
             let fact = LedgerFact(place: place, content: sealed.content)
             if !sealed.isSeen {
-                if excuses(fact, isLifted: sealed.isLifted) { continue }
-                if hasExpired(place, sealed, successors[place.key] ?? []) {
+                let others: [LedgerFact.Place] = successors[place.key] ?? []
+                let hasLeft: Bool = sealed.isLifted || place.isReached(by: standing[place.key])
+                if excusesErased(fact, hasLeft: hasLeft) { continue }
+                if hasExpired(place, sealed, others) {
                     expiredCount += 1
                     continue
                 }
+                let wasStored: Bool = read.keys.contains { node in
+                    let row = LedgerFact.Place(node: node, key: place.key, dot: place.dot)
+                    return ledger.facts[row] != nil
+                }
+                if !wasStored, excusesRepeat(fact, hasLeft: hasLeft, others) { continue }
                 findings.append(LedgerFinding(kind: .missing, node: read[place.node], fact: fact))
             } else if !sealed.isLifted, let node = ended[place] {
                 enter(.lifted, fact)
@@ -215,11 +232,11 @@ public struct Sealing: Sendable {
     }
 
     /// Of marks with a rule of retention: consents, and opt-outs not lifted, that are there.
-    private var successors: [MarkKey: [Dot]] {
-        var found: [MarkKey: [Dot]] = [:]
+    private var successors: [MarkKey: [LedgerFact.Place]] {
+        var found: [MarkKey: [LedgerFact.Place]] = [:]
         for (place, sealed) in ledger.facts where sealed.isSeen && !sealed.isLifted {
             guard place.node == 0, horizon(of: place.key) != nil else { continue }
-            found[place.key, default: []].append(place.dot)
+            found[place.key, default: []].append(place)
         }
         return found
     }
@@ -230,15 +247,17 @@ public struct Sealing: Sendable {
 
     /// Whether retention may have taken a fact: never the last word on a mark, nor an opt-out that
     /// stood at the last seal and has no end of its own.
-    private func hasExpired(_ place: LedgerFact.Place, _ sealed: Ledger.Sealed, _ others: [Dot])
-        -> Bool
-    {
+    private func hasExpired(
+        _ place: LedgerFact.Place,
+        _ sealed: Ledger.Sealed,
+        _ others: [LedgerFact.Place]
+    ) -> Bool {
         // A row that repair copied is new on its node, but as old as the fact that it records.
         let shared = LedgerFact.Place(node: 0, key: place.key, dot: place.dot)
         let afterMillis: UInt64 = min(sealed.afterMillis, ledger.facts[shared]?.afterMillis ?? .max)
         guard let horizon = horizon(of: place.key), afterMillis < horizon + Sealing.slackMillis
         else { return false }
-        let isFollowed: Bool = others.contains { $0 != place.dot }
+        let isFollowed: Bool = others.contains { $0.dot != place.dot }
         switch sealed.content.kind {
         case .suppression, .imported:
             return sealed.isLifted || place.key.reason.mayExpire && isFollowed
@@ -252,25 +271,39 @@ public struct Sealing: Sendable {
         erased.contains(place.key.person) && place.isReached(by: covered[place.key])
     }
 
-    /// Whether a fact may be gone; the next seal keeps why.
-    private mutating func excuses(_ fact: LedgerFact, isLifted: Bool) -> Bool {
+    /// Whether an erasure may have deleted a fact; the next seal records that.
+    private mutating func excusesErased(_ fact: LedgerFact, hasLeft: Bool) -> Bool {
         let (place, kind) = (fact.place, fact.content.kind)
         let isSuppression = kind == .suppression || kind == .imported
-        let hasLeft = isLifted || place.isReached(by: standing[place.key])
         let isErased: Bool =
             erased.contains(place.key.person)
             && (!isSuppression || hasLeft || lostItsConsent(place))
-        if isErased || permitted.erasedTenants.contains(place.key.person.tenant.raw) {
-            enter(.erased, fact)
-            erasedCount += 1
-            return true
+        guard isErased || permitted.erasedTenants.contains(place.key.person.tenant.raw) else {
+            return false
         }
+        enter(.erased, fact)
+        erasedCount += 1
+        return true
+    }
+
+    /// Whether a fact may be a repeat that was left out; the next seal records its removal.
+    ///
+    /// `others` are the `successors` of its record.
+    private mutating func excusesRepeat(
+        _ fact: LedgerFact,
+        hasLeft: Bool,
+        _ others: [LedgerFact.Place]
+    ) -> Bool {
+        let (place, kind) = (fact.place, fact.content.kind)
         let isRepeat =
             crowded.contains(place.key) || kind == .imported && reimported.contains(place.key)
-        guard isSuppression, isRepeat else { return false }
+        guard kind == .suppression || kind == .imported, isRepeat else { return false }
         if hasLeft { return true }
         guard consented.contains(place.key), place.isReached(by: covered[place.key]) else {
-            return false
+            // A node reports a record's active suppressions only while it has history rows.
+            return place.isReached(
+                by: others.filter { ledger.facts[$0]?.content.kind != .dated && ended[$0] == nil }
+            )
         }
         enter(.lifted, fact)
         return true

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from api import Api
-from cluster import address, eventually, quell
+from cluster import address, eventually, outlast, quell
 from ledgers import edit, events, later, lift, retention, seal, stated
 
 
@@ -71,15 +71,39 @@ def test_a_replaced_opt_out_counts_from_the_consent_that_removed_it(fresh, tmp_p
     assert "deleted by a retention rule" in seal(one, ledger, env=clock)
 
 
+def test_a_repeat_that_no_node_stored_is_not_missing_after_retention(fresh, tmp_path):
+    """Retention deletes the 32 rows which show that a node left later repeats out."""
+    one, ledger = fresh(), tmp_path / "ledger"
+    api, again, back = Api(one.node), address(), address()
+    retention(one, "unsubscribe=30d")
+    for repeats in (40, 2):
+        for reader in (again, back):
+            for _ in range(repeats):
+                api.suppress(reader)
+            assert len(events(one.node, reader)) == 33
+        seal(one, ledger)
+    for reader in (again, back):
+        assert api.consent(reader, api.ids(reader)).status == 200
+    outlast(0.002)  # Retention keeps a consent unless an opt-out has a later time.
+    api.suppress(again)
+    assert events(one.node, again)[-2:] == ["lifted", "suppressed"]
+    seal(one, ledger)
+
+    clock = later(one, 31, tmp_path)
+    left = {again: ["suppressed"], back: ["lifted"]}
+    eventually(lambda: {reader: events(one.node, reader) for reader in left} == left, "the last")
+    assert "No tampering found" in seal(one, ledger, env=clock)
+
+
 def test_it_excuses_nothing_else(fresh, tmp_path):
     """A seal misses an opt-out or a consent in force however old, and what has ended of late."""
     one, ledger = fresh(), tmp_path / "ledger"
-    api, old, young, back = Api(one.node), address(), address(), address()
+    api, old, young, back, often = Api(one.node), address(), address(), address(), address()
     lift(api, back)
     retention(one, "unsubscribe=30d")
-    for reader in (old, old, young):
+    for reader in (old, old, young, *[often] * 40):
         api.suppress(reader)
-    digests = [stated(one.node, reader)["person"] for reader in (old, young, back)]
+    digests = [stated(one.node, reader)["person"] for reader in (old, often, young, back)]
     seal(one, ledger)
     clock = later(one, 40, tmp_path)
     seal(one, ledger, env=clock)
@@ -87,7 +111,7 @@ def test_it_excuses_nothing_else(fresh, tmp_path):
     assert len(events(one.node, young)) == 2
     seal(one, ledger, env=clock)
     one.node.stop()
-    for table, digest in zip((b"history", b"history", b"evidence"), digests, strict=True):
+    for table, digest in zip([b"history"] * 3 + [b"evidence"], digests, strict=True):
         edit(one.node, table, digest, lambda key, value: [])
     one.node.run(env=clock)
     text = seal(one, ledger, code=1, env=clock)
