@@ -88,8 +88,7 @@ def test_count_follows_the_marks(fresh):
 def test_digest_follows_the_marks(fresh):
     """`digest` is cell 0 of the global sketch: equal sets give equal digests, whatever happened."""
     node = fresh().node
-    empty = node.status()["marks"]["digest"]
-    assert empty is not None
+    empty = eventually(lambda: node.status()["marks"]["digest"], "the first checkpoint")
     api = Api(node)
     api.suppress(address())
     one = eventually(
