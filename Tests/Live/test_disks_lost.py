@@ -75,6 +75,7 @@ def told_by_the_third(cluster, reader):
     eventually(lambda: decision(cluster.nodes[2], reader) == "deny", "the write on n3")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wiped", ["receiver", "origin"])
 def test_wiped_while_another_is_cut(networked, figure, wiped):
     """Wipe the disk of a voter that holds a write while another voter is cut, lose the third: no

@@ -199,6 +199,7 @@ def test_only_suppressed_recipients_copies_and_links_differ(site, queue, deliver
         assert enforcing == without, name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delivery, mood", [("smtp", b"greylist"), ("anymail", b"503 Down")])
 @pytest.mark.parametrize("server, queue", [
     ("gunicorn", "mailer"), ("gunicorn", "post-office"), ("celery", "direct")])

@@ -26,8 +26,7 @@ from scripts import needs_engine
 
 pytestmark = needs_engine
 NODES = 6
-# The other states still include a restart, a full disk, and a cut with and without a lease.
-SLOW_STATES = {"just restarted", "disk full", "cut off without a lease", "cut off with a lease"}
+CI_STATES = {"healthy", "disk full and cut off"}
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +38,7 @@ def table(tmp_path_factory):
 
 @pytest.fixture(scope="module", params=[
     pytest.param(state, id=state.name.replace(" ", "_"),
-                 marks=[pytest.mark.slow] if state.name in SLOW_STATES else [])
+                 marks=[] if state.name in CI_STATES else [pytest.mark.slow])
     for state in STATES])
 def cells(request, table):
     return table.play(request.param)

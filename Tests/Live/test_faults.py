@@ -71,8 +71,9 @@ def one_fault(made, fault, error):
     return len(kept), refused, struck, lost(node, kept)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", ["EIO", "ENOSPC"])
-@pytest.mark.parametrize("path", ["log", "state.mdb", pytest.param("all", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("path", ["log", "state.mdb", "all"])
 def test_nth_write_fails(fresh, library, tmp_path, full, figure, error, path):
     """With a preload shim that fails the n-th write or fdatasync with EIO or ENOSPC, n = 1..200:
     no 200 for an opt-out that is absent after the restart."""

@@ -21,7 +21,7 @@ from scripts import needs_engine, project
 from site_line import SiteLine
 from terminal import at_terminal
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 HANDLER = """export default { fetch(request, env, { path }) {
   if (path === "log") console.log("seen");
   return new Response("%s", { status: path.startsWith("x") ? %d : 200 });
@@ -90,7 +90,7 @@ class Fleet:
         return command.result(), harmed
 
 
-@pytest.fixture(scope="module", params=[5, pytest.param(50, marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=[5, 50])
 def fleet(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("fleet") / "dev"
     with Cluster(folder, "--worker-threads", "1", "--busy-wait-us", "0", nodes=3) as cluster, \
@@ -131,7 +131,6 @@ def test_a_good_handler_reaches_every_region(fleet):
     eventually(lambda: all(get(node, "/f/greet/").text == "good" for node in fleet.caches), "all")
 
 
-@pytest.mark.slow
 def test_the_voters_share_the_lookups(fleet, figure):
     """One voter may serve all of a few cache nodes, and then gets half with some noise."""
     def busiest_share():

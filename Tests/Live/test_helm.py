@@ -147,6 +147,7 @@ def overlaid(defaults: Manifest, values: Manifest) -> Manifest:
                        for key, one in values.items()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("earlier", sorted(ROOT.glob("Tests/Released/*-helm-values.yaml")),
                          ids=lambda path: path.stem)
 def test_reused_values(earlier: Path, tmp_path: Path) -> None:

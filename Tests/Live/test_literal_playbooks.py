@@ -67,6 +67,7 @@ def site(tmp_path):
         made.kill(n)
 
 
+@pytest.mark.slow
 def test_restore_and_replace_disks(site, tmp_path, full):
     """In full, each of three nodes is restored first once, and then loses its disk in turn."""
     site.init(1)

@@ -20,6 +20,7 @@ def is_up(node):
         return False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", ["ENOSPC", "EIO"])
 def test_one_of_three(fresh, tmp_path, full, history, figure, error):
     """Disk full, or broken, on one of three nodes: the others go on."""

@@ -157,6 +157,7 @@ def test_the_voter_that_took_the_opt_out_exits_first(site: Site) -> None:
     fail_closed_without_n1(site)
 
 
+@pytest.mark.slow
 def test_an_opt_out_that_was_stored_without_a_lease(site: Site) -> None:
     """With n3 off and n1's file missing, n1 and n2 are a majority that confirms no lease."""
     site.grow()

@@ -77,6 +77,7 @@ def test_an_increment_without_its_full_backup_does_not_count(fresh, tmp_path: Pa
     eventually(lambda: not any(map(is_running, pid.read_text().split())), "no program is left")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay", ["download", "upload", "failure"])
 def test_increments_continue_during_a_full_backup(fresh, tmp_path: Path, delay: str) -> None:
     """An opt-out reaches the other site while a full backup does not finish."""

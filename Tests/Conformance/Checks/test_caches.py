@@ -451,6 +451,7 @@ def test_another_cluster_key_is_named(three, tmp_path, holds):
     node.kill()
 
 
+@pytest.mark.slow
 def test_a_holder_that_dies_costs_no_answer(three):
     """kill -9 of the holder that is asked: the other one answers, also what waits."""
     node = three.caches[0]
@@ -482,6 +483,7 @@ def wired(three):
         wire.listener.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["up", "down"])
 def test_links_cut_in_one_direction(three, wired, way):
     """Neither allows what the others deny: at first by silence, and after S in any case."""

@@ -212,6 +212,7 @@ def test_memory_is_no_persistent_disk(home):
     assert done.returncode == 78 and "is in memory" in done.stderr, done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("remedy", ["run as a cache node", "move the file", "a new cache node"])
 def test_a_cache_node_becomes_a_replica_only_with_an_empty_outbox(fresh, remedy):
     """Each remedy that the refusal names delivers the click."""

@@ -154,6 +154,7 @@ def test_the_contract_in_python(fresh: Callable[[], Cluster]) -> None:
         real_client(cluster), lambda url: one_click(cluster.node, url.rpartition("/")[2]), steps))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @needs_node
 def test_the_contract_in_node(fresh: Callable[[], Cluster], tmp_path: Path) -> None:

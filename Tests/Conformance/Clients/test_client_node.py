@@ -84,6 +84,7 @@ def test_install_from_a_git_url(tmp_path: Path) -> None:
         console.log(toSend.length);""") == "1\n"
 
 
+@pytest.mark.slow
 def test_the_types_need_no_other_package(project: Project) -> None:
     """They compile in both kinds of module, and refuse the mistakes that they are meant to."""
     program = """

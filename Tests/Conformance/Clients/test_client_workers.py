@@ -110,6 +110,7 @@ async def check():
 send = lambda: asyncio.run(check())"""}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("newer", [False, pytest.param(True, marks=pytest.mark.integration)])
 @pytest.mark.parametrize("sends", SENDS)
 @pytest.mark.parametrize("late", LATE)

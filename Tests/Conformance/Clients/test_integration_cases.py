@@ -242,6 +242,7 @@ def linkless(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield made
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("library", INTEGRATIONS)
 def test_a_node_without_a_public_url(linkless: Cluster, library: str, tmp_path: Path) -> None:
     """A password reset leaves. Mail that needs a link stays, and the error names the key."""
@@ -504,6 +505,7 @@ def seen(request: pytest.FixtureRequest, own: Cluster,
 
 
 # In an outage, Django calls the Python client again until FAIL_OPEN_AFTER has passed.
+@pytest.mark.slow
 @pytest.mark.parametrize("client, title", [
     (client, title) for client in CLIENTS for title, case in CONDITIONS.items()
     if not (client == "django" and case.is_outage) and not (client == "swift" and case.is_paused)
@@ -564,7 +566,8 @@ def from_afar(client: str, cluster: Cluster, line: Distant, seconds: float) -> d
 
 # Three round trips take 0.9 of the 2 seconds, which leaves too little for a busy machine.
 @pytest.mark.slow
-@pytest.mark.parametrize("seconds, at_once", [(SILENCE_DEADLINE, len(CLIENTS)), (2, 1)])
+@pytest.mark.parametrize("seconds, at_once", [
+    (SILENCE_DEADLINE, len(CLIENTS)), pytest.param(2, 1, marks=pytest.mark.alone)])
 def test_distant_worker(own: Cluster, seconds: float, at_once: int, tmp_path: Path) -> None:
     """Slow is not dead: a round trip of 300 ms and TLS, under a name with several addresses."""
     if why := guide.lack("swift") or guide.lack("js"):
@@ -616,6 +619,7 @@ INTERRUPTIONS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("title, language", [
     pytest.param(title, language, marks=[needs_node] * (language == "node"))
     for title, programs in INTERRUPTIONS.items() for language in programs])

@@ -121,6 +121,7 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
+@pytest.mark.slow
 def test_the_built_gem_matches_its_types(own: Cluster, clone: Path, tmp_path: Path) -> None:
     env = environment(own) | {"HOME": str(tmp_path), "GEM_HOME": str(tmp_path)}
     run("gem", "build", "--output", tmp_path / "a.gem", cwd=clone / "Clients/Ruby", env=env)
@@ -174,6 +175,7 @@ def test_the_rails_guide_routes_only_links(own: Cluster, tmp_path: Path) -> None
     assert Api(own.node).decision(person) == "deny"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["vcs", "artifact"])
 def test_the_symfony_guide(own: Cluster, clone: Path, tmp_path: Path, source: str) -> None:
     env = environment(own) | {"HOME": str(tmp_path), "COMPOSER_ALLOW_SUPERUSER": "1"}

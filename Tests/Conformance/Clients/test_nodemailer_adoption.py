@@ -193,6 +193,7 @@ def test_what_chooses_the_stream(send: Send, sending: Cluster, sink: Sink) -> No
     assert not any(text in content for text in (b"X-Quell", b"List-", b"lea@"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["kill", "pause"])
 def test_resets_arrive_in_an_outage(
         fresh: Callable[[], Cluster], tmp_path: Path, sink: Sink, fault: str) -> None:

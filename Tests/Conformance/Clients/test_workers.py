@@ -13,6 +13,7 @@ from cluster import address
 from guide import MODULES, TOOLS, Program, cases, compiled, lack, programs, run, selected
 from pretender import SILENCE, Last, Pretender, reply, results
 
+pytestmark = pytest.mark.slow
 FOUR = ["a@x.org", "b@x.org", "c@x.org", "d@x.org"]
 
 

@@ -4,6 +4,7 @@ import os
 import random
 from pathlib import Path
 
+import pytest
 
 from api import Api, one_click
 from cluster import address, call, eventually, is_running
@@ -35,6 +36,7 @@ def settings(cluster):
     return seen
 
 
+@pytest.mark.slow
 def test_extreme_values_of_a_member_end_no_node_and_are_not_believed(fresh):
     """Each message with 0, 1, 2^63, 2^64 - 1 and the edges of our ranges in each of its numbers."""
     cluster = fresh("--staleness-bound", "5s", nodes=3)

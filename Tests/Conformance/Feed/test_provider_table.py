@@ -164,6 +164,7 @@ def test_each_kind_of_change_has_its_own_limit(fresh, tmp_path):
     assert (done["imported"], done["deleted"], done["waiting"]) == (1, 0, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind, refreshes", [
     ("sendgrid", True), ("mailgun", False), ("mailgun", True)])
 def test_who_owns_a_bulk_copy(fresh, tmp_path, kind, refreshes):

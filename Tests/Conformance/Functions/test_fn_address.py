@@ -100,6 +100,7 @@ def test_status_lists_the_cache_node(pair):
         == [(pair.caches[0].name, "active")]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_postfix_refuses_a_domain(pair, tmp_path):
     """A real Postfix, at RCPT."""

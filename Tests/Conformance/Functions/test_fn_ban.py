@@ -34,6 +34,7 @@ def versions(cluster, folder, *words):
     return digests
 
 
+@pytest.mark.slow
 def test_a_banned_version_never_serves_again(three, tmp_path):
     """`fn ban DIGEST`: the version before serves, whatever is asked for or restarted."""
     first, second = versions(three, tmp_path, "First", "Second")

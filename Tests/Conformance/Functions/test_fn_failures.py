@@ -174,6 +174,7 @@ def test_use_previous_permits_fallback_and_rollback(
     is_rolled_back(four, "shop", done["digest"])
 
 
+@pytest.mark.slow
 @languages
 def test_a_failure_postpones_only_its_message(
         four: Cluster, faulty: Faulty, tmp_path: Path, language: str) -> None:
@@ -202,6 +203,7 @@ def test_a_failure_postpones_only_its_message(
     assert bad.partition("@")[0] not in logs
 
 
+@pytest.mark.slow
 @swift_in_live
 @pytest.mark.parametrize("trial", ["canary", "shadow"])
 def test_a_failing_canary_or_shadow_of_a_rule_ends(

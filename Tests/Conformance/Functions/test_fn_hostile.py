@@ -126,6 +126,7 @@ def test_a_file_of_another_artifact_is_no_artifact(three, tmp_path):
     fn(three, "rollback", "greet", "--to", older)
 
 
+@pytest.mark.slow
 def test_a_node_that_cannot_load_it_keeps_what_served(three, tmp_path):
     """What runs goes on where the new version does not load, and follows once it can."""
     folder = greet(tmp_path)
@@ -158,6 +159,7 @@ def test_a_node_that_cannot_load_it_keeps_what_served(three, tmp_path):
     fn(three, "rollback", "greet", "--to", older)
 
 
+@pytest.mark.slow
 def test_effects_on_get_are_a_bad_response(three, tmp_path):
     """Effects on GET, HEAD, OPTIONS are a bad response; the built-in answers, nobody is suppressed.
     """

@@ -116,6 +116,7 @@ def test_a_refused_deploy_prints_no_active_nodes_in_a_pipe(cluster, tmp_path):
     assert (done.returncode, done.stdout) == (1, ""), done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("had", ['.slice(1).join("")', '.join(",")'])
 def test_a_page_lists_every_ticked_topic_in_had(cluster, tmp_path, had):
     """As a first version, and beside a correct one."""

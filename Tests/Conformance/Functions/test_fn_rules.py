@@ -221,6 +221,7 @@ def test_a_deploy_key_stays_in_its_tenant(four: Cluster, tmp_path: Path) -> None
         "deploy", allows, "--tenant", "nobody", "--cluster", four.file, code=64)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name, manifest", [
     ("suppresses", SUPPRESSES), ("secret", "secrets: [TOKEN]"),
     ("verifies", SUPPRESSES + "callers: [{proof: function, tenant: demo}]")],
@@ -267,6 +268,7 @@ def test_pages_and_forwarders_belong_to_a_tenant(four: Cluster, tmp_path: Path) 
         assert answer.status == (200 if key == acme_key else 404), answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("language", ["js", "swift"])
 def test_attributes_and_reasons(four: Cluster, tmp_path: Path, language: str) -> None:
     """In each form of a request, in the metrics, the command, the client and the milter."""
@@ -389,6 +391,7 @@ def findings(cluster: Cluster, name: str) -> list[tuple[str, str]]:
     return [(one["kind"], one["cause"]) for one in found if name in one["text"]]
 
 
+@pytest.mark.slow
 def test_a_deploy_says_what_it_does_to_rules(four: Cluster, tmp_path: Path) -> None:
     """A shipped cap replaces no other rule unasked; listeners and cache nodes get a note."""
     own = ("--tenant", new_tenant(four)[0])
@@ -418,6 +421,7 @@ def test_a_deploy_says_what_it_does_to_rules(four: Cluster, tmp_path: Path) -> N
         four, "deploy", folder, "--name", "preferences", code=78)
 
 
+@pytest.mark.slow
 def test_a_missing_secret_replaces_no_working_version(four: Cluster, tmp_path: Path) -> None:
     """Not by a deploy or a promotion. A rollback and the released routes are not refused."""
     acme = new_tenant(four)[0]

@@ -42,6 +42,7 @@ def deploys_twice(cluster, folder, command):
     run("rm", manifest["name"], "--cluster", cluster.file)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", SCRIPTS, ids=lambda model: model[1])
 def test_a_script(one, tmp_path, model):
     run("new", model[1], *model, cwd=tmp_path)

@@ -61,6 +61,7 @@ def test_a_warm_function_remembers_one_tenant_at_a_time(one, tmp_path):
     assert counts(theirs, 2) == "12"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("isolation, later", [("reset", "allow"), ("warm", "deny")])
 def test_what_a_check_keeps_is_the_same_at_every_door(fresh, tmp_path, isolation, later):
     """It allows the first person that its memory knows of: alone, in a batch and over RESP."""

@@ -15,6 +15,7 @@ pytestmark = needs_engine
 CASES = ROOT / "Tests" / "Support" / "bigint_cases.mjs"
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_bigint_agrees_with_node():
     if not shutil.which("node"):

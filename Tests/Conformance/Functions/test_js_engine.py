@@ -13,6 +13,7 @@ from scripts import deploy, needs_engine, project
 pytestmark = needs_engine
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", TARGETS)
 def test_a_parser_agrees_with_its_reference(target):
     """`make fuzz TARGET=scripts` tries new seeds."""

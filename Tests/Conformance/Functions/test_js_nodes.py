@@ -89,6 +89,7 @@ def test_warm_memory_belongs_to_one_tenant(four, tmp_path):
     assert counts == [1, 2, 1, 1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name, paths, failures, lines", [
     ("throws", ["throw-ada@example.com", "never", "large"], {"trap": 2, "bad_response": 1},
      {"exception at ": "throw Object"}),
@@ -168,6 +169,7 @@ def test_a_check_sees_names_and_fails_closed(four, tmp_path):
     run("rm", "check", "--cluster", four.file)
 
 
+@pytest.mark.slow
 def test_a_rollback_does_not_drop_all_rules(fresh, tmp_path):
     """Neither when the stored versions run out, nor after an automatic rollback."""
     cluster = fresh()

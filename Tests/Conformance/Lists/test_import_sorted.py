@@ -70,6 +70,7 @@ def test_buckets(api):
     assert api.decision(people[0]) == "allow"
 
 
+@pytest.mark.slow
 def test_goes_on_in_the_sorted_order(fresh, tmp_path):
     """Cut off, it has sent the first buckets; it goes on only where it sorts as it did."""
     cluster = fresh()

@@ -49,6 +49,7 @@ def test_only_the_wrong_list_is_lifted(lists, api, node):
     assert lists(wrong).stdout.startswith("300 newly"), "it may be imported again"
 
 
+@pytest.mark.slow
 def test_a_large_list_right_after_it(fresh, tmp_path):
     """What the state does not show yet is waited for, and all of it is lifted."""
     cluster = fresh()

@@ -6,6 +6,8 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from cluster import BINARY, Cluster
 from nameless import temporary_bytes
 from subscriber import run
@@ -39,6 +41,7 @@ def temporary_files(words: list[object], folder: Path) -> bytes:
     return content
 
 
+@pytest.mark.slow
 def test_results_and_memory(fresh: Callable[..., Cluster], tmp_path: Path) -> None:
     one, listed, output = fresh(), tmp_path / "list.csv", tmp_path / "output"
     joined = ["--addresses", listed, "--cluster", one.file]

@@ -147,6 +147,7 @@ def test_each_spelling_gets_one_set_of_headers(exim, sink):
         assert [copy.count(b"\n" + name + b": ") for copy in copies] == [1, 1, 1], name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sender, line", [
     ('"news"@example.com', f"{NEWS} marketing/news"), (NEWS, f"{NEWS} Marketing/News"),
     (NEWS, '"news"@example.com marketing/news')])
@@ -215,6 +216,7 @@ def test_whose_mail_is_checked(exim, sink, api):
     assert receipt.sender.endswith("@" + MAIL_DOMAIN)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("headers", [OWN_LINK, "list-id: <a.example.com>\n", "Precedence: Bulk\n"])
 def test_list_mail_without_a_line_waits_for_one(exim, sink, api, headers):
     ann, gone = address(), address()
@@ -228,6 +230,7 @@ def test_list_mail_without_a_line_waits_for_one(exim, sink, api, headers):
     assert sink.recipients == [ann] and not exim.queued
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("origin, waits", [
     ("-oMa 127.0.0.1", True), ("-oMa 192.0.2.1 -oMaa plain", True), ("-oMa 192.0.2.1", False)])
 def test_only_submitted_list_mail_waits(exim, sink, origin, waits):
@@ -241,6 +244,7 @@ def test_only_submitted_list_mail_waits(exim, sink, origin, waits):
     assert ("Quell: no line" in exim.log) == waits
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line, cause", [
     (LOGIN, "invalid line"), (f"{LOGIN} transactional failopen", "invalid line"),
     (f"{LOGIN} misspelled fail_open", "404"), ("^( transactional", "ERROR from acl"),
@@ -288,6 +292,7 @@ ANSWERS = {
        for status in (302, 401, 404, 429)}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("title", ANSWERS)
 def test_what_fails_open(exim, sink, title):
     """What a first attempt has deferred stays queued in a later outage."""

@@ -326,6 +326,7 @@ plugin.hook_rcpt(
 """
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_haraka_recipe(node: Node) -> None:
     """It runs with only the globals that Haraka gives a plugin, and defers without a verdict."""

@@ -94,6 +94,7 @@ def test_a_reload_forgets_the_last_answer(three, tmp_path):
         assert mail.said(person, "status=sent (Quell: suppressed"), mail.log
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_sender_or_a_header_names_the_stream(three, tmp_path):
     """Who has stopped the news gets receipts from the same Postfix."""

@@ -238,6 +238,7 @@ def test_an_outage_stops_all_but_sign_in_mail(start):
     eventually(has_sent_the_rest, "the waiting mail", SECONDS, every=1)
 
 
+@pytest.mark.slow
 def test_resets_overtake_a_newsletter_of_the_same_sender(start):
     """The provider is throttled, and the node runs, is stopped, and is frozen."""
     relay = start(f"quell_fail_open_senders =\nquell_deadline = {2 if IS_FULL else 1}s\n")
@@ -313,6 +314,7 @@ def test_logins_own_relays_and_large_mail(start, tmp_path):
         assert is_whole
 
 
+@pytest.mark.slow
 def test_observe_mode_sends_everything(start):
     """Also mail that no rule matches, and while the node is down; urgent mail goes first."""
     relay = start(settings("move-to-quell.md"))

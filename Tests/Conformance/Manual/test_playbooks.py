@@ -11,6 +11,7 @@ from cluster import BINARY, DEADLINE, ROOT, free_block
 PLAYBOOKS = ROOT / "Deploy" / "playbooks"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["key-rotation", "majority", "outage", "restore", "upgrade"])
 def test_the_drill_works(name, tmp_path):
     """Each script runs in an empty directory."""

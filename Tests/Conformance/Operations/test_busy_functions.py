@@ -180,6 +180,7 @@ def test_a_drained_cache_node_delivers_its_queued_opt_outs_before_it_stops(tmp_p
         assert {at_voter.decision(person) for person in people} == {"deny"}
 
 
+@pytest.mark.slow
 def test_a_stop_runs_every_received_call(hook):
     """Some calls are queued, and others are still unread or pipelined when SIGTERM arrives."""
     node, people = hook.node, [address() for _ in range(440)]

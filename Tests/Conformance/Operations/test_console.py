@@ -166,7 +166,8 @@ def look(browser, name):
         assert browser.findings() == [] and not browser.overflows(), (name, scheme)
 
 
-@pytest.mark.parametrize("width", [pytest.param(1280, marks=pytest.mark.slow), 390])
+@pytest.mark.slow
+@pytest.mark.parametrize("width", [1280, 390])
 @pytest.mark.integration
 def test_every_page_is_accessible(browser, three, width):
     """axe-core finds nothing on any page, nobody scrolls sideways, the browser refuses nothing."""
@@ -326,6 +327,7 @@ def test_roll_a_function_back(browser, three, tmp_path):
                "the canary answers everybody")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_cache_nodes(browser, fresh):
     """A lost cache node is a problem, and stays in the list."""
@@ -338,6 +340,7 @@ def test_cache_nodes(browser, fresh):
     assert browser.findings() == []
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_traffic(browser, fresh):
     """Plots, budgets and lists say what the node has done; a team sees its own lists alone."""

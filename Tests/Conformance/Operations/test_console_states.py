@@ -11,7 +11,7 @@ from fn import activation, admin, edit
 from joining import joiner
 from scripts import deploy, needs_engine, project
 
-pytestmark = [pytest.mark.integration, needs_engine]
+pytestmark = [pytest.mark.integration, pytest.mark.slow, needs_engine]
 HOOK = """export default { async fetch(request, env, ctx) {
   const address = await request.text();
   if (address === "error") return new Response("no", { status: 500 });
@@ -123,7 +123,6 @@ def test_figures_name_their_node_and_region(site):
     assert found["c1"] == (cache["id"], "eu")
 
 
-@pytest.mark.slow
 def test_a_handler_that_fails_in_one_region(browser, site):
     enter(browser, site.node, site.admin_key)
     go(browser, "Functions")
@@ -214,7 +213,6 @@ def test_a_rule_that_denies_everything(browser, site):
     admin(site, site.node, "POST", "/v1/functions/shadow", {"name": "strict", "percent": 0})
 
 
-@pytest.mark.slow
 def test_a_shadow_that_loses_opt_outs(browser, site, shadow):
     enter(browser, site.node, site.admin_key)
     browser.reads("hook runs a shadow", "The shadow loses opt-outs.")
@@ -243,7 +241,6 @@ def test_a_shadow_that_loses_opt_outs(browser, site, shadow):
     assert is_announced_in_view(browser, "The shadow of hook has ended.")
 
 
-@pytest.mark.slow
 def test_a_failing_canary_has_its_own_row(browser, site):
     failing = hook(site.dir, "true")
     edit(failing, "src/index.ts", '"error"', '"new"')
@@ -265,7 +262,6 @@ def test_a_failing_canary_has_its_own_row(browser, site):
     browser.reads("The canary of hook has ended.")
 
 
-@pytest.mark.slow
 def test_a_rollback_does_not_undo_an_unseen_change(browser, site):
     enter(browser, site.node, site.admin_key)
     go(browser, "Functions")
@@ -293,11 +289,10 @@ def test_a_cache_node_shows_what_it_knows(browser, site):
 
 @pytest.mark.parametrize("page, pattern, remains", [
     ("Health", "*/v1/status", "Round trip"),
-    *(pytest.param(*case, marks=pytest.mark.slow) for case in [
-        ("Health", "*/v1/members", "Lease"), ("Health", "*/v1/functions", "Cache nodes"),
-        ("Voters and repair", "*/v1/voters", "Compare"), ("Lists", "*/v1/topics*", "demo"),
-        ("Deliverability", "*by=provider*", "By day"), ("Recipient", "*/v1/history*", "Allowed"),
-        ("Recipient", "*/v1/check*", "no suppression")]),
+    ("Health", "*/v1/members", "Lease"), ("Health", "*/v1/functions", "Cache nodes"),
+    ("Voters and repair", "*/v1/voters", "Compare"), ("Lists", "*/v1/topics*", "demo"),
+    ("Deliverability", "*by=provider*", "By day"), ("Recipient", "*/v1/history*", "Allowed"),
+    ("Recipient", "*/v1/check*", "no suppression"),
 ])
 def test_a_failed_request_spoils_only_its_section(browser, site, page, pattern, remains):
     block(browser, pattern)
@@ -312,7 +307,6 @@ def test_a_failed_request_spoils_only_its_section(browser, site, page, pattern, 
         block(browser)
 
 
-@pytest.mark.slow
 def test_a_change_that_partly_fails_reports_both_parts(browser, site):
     reader, api = address(), Api(site.node)
     api.suppress(reader)
@@ -363,7 +357,6 @@ def test_a_node_that_hangs_turns_the_page_grey(browser, site):
     eventually(lambda: refresh(browser) or "out of date" not in browser.text(), "current data")
 
 
-@pytest.mark.slow
 def test_nodes_that_are_down_are_grey(browser, site, shadow):
     """This test comes last, because it leaves three nodes down."""
     post(site.nodes[2], "fine")

@@ -70,6 +70,7 @@ def test_rules_are_valid():
         "forwarders.yml")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_rules_fire_when_they_must():
     """What must fire does, and what must not does not."""

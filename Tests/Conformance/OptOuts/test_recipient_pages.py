@@ -150,6 +150,7 @@ def window(shop, tmp_path):
         browser.close()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_in_a_browser(shop, window):
     """axe-core finds nothing, nothing overflows, and a tick on a manage link resubscribes."""

@@ -229,9 +229,9 @@ def test_answers_have_no_other_members(fresh):
     assert not missing, "not in the description"
 
 
-@pytest.mark.parametrize(
-    "phases", ["coverage", pytest.param("coverage,fuzzing", marks=pytest.mark.slow)])
-@pytest.mark.parametrize("listener", ["public", pytest.param("admin", marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("phases", ["coverage", "coverage,fuzzing"])
+@pytest.mark.parametrize("listener", ["public", "admin"])
 @pytest.mark.integration
 def test_node_does_what_it_describes(described, listener, phases, tmp_path):
     """No undocumented status, type or body, no 5xx for bad input, no route without its key.

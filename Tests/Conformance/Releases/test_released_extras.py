@@ -12,11 +12,13 @@ from dark import alive
 from feeds import changes
 from fn import deploy, fn
 from joining import joiner
-from samples import accept, described, exported, once_per_format, since, unpack, upgraded
+from samples import accept, described, exported, since, unpack, upgraded
 from site_nodes import as_site, site_port
 
+pytestmark = pytest.mark.slow
 
-@pytest.fixture(scope="module", params=once_per_format(3))
+
+@pytest.fixture(scope="module", params=since(3))
 def sample(request, tmp_path_factory):
     with upgraded(request.param, tmp_path_factory.mktemp("released")) as made:
         yield made
@@ -53,9 +55,7 @@ def test_pages_keep_the_settings_of_the_tenant(sample):
         assert told["pages"]["name"] in visit(node, "GET", told["link"].removeprefix("/u/")).text
 
 
-@pytest.mark.parametrize("form", [
-    pytest.param("greet.qfn", id="built"),
-    pytest.param("greet", id="source", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("form", ["greet.qfn", "greet"], ids=["built", "source"])
 def test_the_function_deploys_to_a_new_cluster(sample, fresh, form):
     _, extra, told = sample
     cluster = fresh()
@@ -69,7 +69,7 @@ def test_the_function_deploys_to_a_new_cluster(sample, fresh, form):
                "the function answers")
 
 
-@pytest.mark.parametrize("name", once_per_format(6))
+@pytest.mark.parametrize("name", since(6))
 def test_a_cache_node_delivers_the_outbox_of_its_release(tmp_path, name):
     with upgraded(name, tmp_path) as (cluster, extra, told):
         asked, = told["outbox"]["checks"]
@@ -112,7 +112,7 @@ def test_a_site_delivers_its_outbox_only_with_the_valid_key(tmp_path, name):
         assert Api(site).decision(address()) == "allow"
 
 
-@pytest.mark.parametrize("name", once_per_format(3))
+@pytest.mark.parametrize("name", since(3))
 def test_the_backup_and_its_increment_restore(tmp_path, name):
     told = unpack(name, tmp_path)
     backups = tmp_path / "extra" / "backups"

@@ -9,10 +9,12 @@ import pytest
 from api import Api, one_click
 from cluster import call, eventually, quell
 from fn import admin, fn
-from samples import once_per_format, upgraded
+from samples import since, upgraded
+
+pytestmark = pytest.mark.slow
 
 
-@pytest.fixture(scope="module", params=once_per_format(4))
+@pytest.fixture(scope="module", params=since(4))
 def sample(request, tmp_path_factory):
     with upgraded(request.param, tmp_path_factory.mktemp("released")) as made:
         yield made

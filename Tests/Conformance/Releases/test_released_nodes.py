@@ -15,6 +15,7 @@ from joining import joiner
 from samples import KILLED, SAMPLE_DAY, SAMPLES, denies, described, in_place, since, start, upgraded
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [one for one in since(1) if one.values[0] in KILLED])
 def test_each_killed_voter_gets_every_acknowledged_opt_out(name, tmp_path):
     """A voter that runs alone can deny only what its own disk holds."""

@@ -5,10 +5,10 @@ import pytest
 from api import Api, one_click
 from clock import clock_at
 from cluster import address, eventually
-from samples import SAMPLE_DAY, denies, exported, in_place, running, since, start
+from samples import SAMPLE_DAY, denies, exported, in_place, once_per_format, running, start
 
 
-@pytest.mark.parametrize("name", since(1))
+@pytest.mark.parametrize("name", once_per_format(1))
 def test_a_start_raises_its_format_and_loses_nothing(name, tmp_path):
     """Opt-outs from before and after `quell upgrade finalize` outlive a kill of all nodes."""
     told, clock = in_place(name, tmp_path), clock_at(SAMPLE_DAY, tmp_path)

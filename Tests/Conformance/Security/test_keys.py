@@ -231,6 +231,7 @@ def test_a_full_key_file_loses_no_key(tmp_path):
     assert file.read_text().startswith(text) and len(file.read_text().split()) == 15
 
 
+@pytest.mark.slow
 def test_the_cluster_key_changes(fresh, tmp_path):
     """With a cache node, a voter that is off, a peer that has only the old key, and a joiner."""
     three = fresh(nodes=3, caches=1)

@@ -341,6 +341,7 @@ def test_a_platform_key_calls_no_function_that_suppresses(tenants: Tenants) -> N
     assert statuses == {"signup": 401, "feed": 401, "webhook": 200}
 
 
+@pytest.mark.slow
 def test_restrictions_outlive_an_admin_and_a_restore(
     fresh: Callable[..., Cluster], tmp_path: Path
 ) -> None:

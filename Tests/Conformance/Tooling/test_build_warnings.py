@@ -17,6 +17,7 @@ WARNING = ENTRY.format('#warning("a new diagnostic")', "0")
 UNSAFE = ENTRY.format("", "UnsafePointer<Int32>(bitPattern: Int(length))?.pointee ?? 0")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [["Scripts/wasm.sh"], [BINARY, "fn", "build", "Functions/a"]],
                          ids=["make", "fn build"])
 @pytest.mark.parametrize("source, strict, builds, said", [
