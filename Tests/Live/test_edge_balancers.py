@@ -32,7 +32,7 @@ from ports import free_block
 from pretender import Last, Pretender, reply
 from scripts import needs_engine
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.slow, pytest.mark.integration]
 
 BALANCERS = ("haproxy.cfg", "nginx.conf")
 CLICKS = [row for row in ENTRANCES if "click" in row.traits]
@@ -169,7 +169,6 @@ class Serving(Pretender):
         return sum(word in asked.path for asked in self.asked)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", BALANCERS)
 @pytest.mark.parametrize("certified", [None, "localhost", "other.example"])
 def test_a_site_keeps_what_it_can_serve(tmp_path: Path, name: str, certified: str | None) -> None:
@@ -225,7 +224,6 @@ def with_small_limits(text: str) -> str:
     return text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", BALANCERS)
 def test_slow_functions_leave_room_for_the_rest(tmp_path: Path, name: str) -> None:
     """A call counts until a node has answered it, although its caller has left."""

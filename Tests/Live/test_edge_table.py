@@ -26,7 +26,6 @@ from scripts import needs_engine
 
 pytestmark = needs_engine
 NODES = 6
-CI_STATES = {"healthy", "disk full and cut off"}
 
 
 @pytest.fixture(scope="module")
@@ -36,10 +35,7 @@ def table(tmp_path_factory):
             yield Table(sites)
 
 
-@pytest.fixture(scope="module", params=[
-    pytest.param(state, id=state.name.replace(" ", "_"),
-                 marks=[] if state.name in CI_STATES else [pytest.mark.slow])
-    for state in STATES])
+@pytest.fixture(scope="module", params=STATES, ids=lambda state: state.name.replace(" ", "_"))
 def cells(request, table):
     return table.play(request.param)
 
@@ -64,6 +60,7 @@ def test_every_entrance_has_a_row(table):
 
 
 @pytest.mark.parametrize("role", ROLES, ids=lambda role: role.replace(" ", "_"))
+@pytest.mark.slow
 def test_edge_table(cells, role, figure):
     own = [cell for cell in cells if cell.role == role]
     failures = defaultdict(list)

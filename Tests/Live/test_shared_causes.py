@@ -20,6 +20,7 @@ from mails import hand
 from networked import Networked
 from outside import Collector, NameServer, hanging, is_waiting
 
+pytestmark = pytest.mark.slow
 CHALLENGES = "/.well-known/acme-challenge/"
 
 
@@ -212,7 +213,6 @@ def by_name(kind, names):
     return Named
 
 
-@pytest.mark.slow
 def test_members_and_caches_reconnect_without_dns(networks, closing, tmp_path):
     network = networks(5, "namespaces")
     names = closing(NameServer(tmp_path, network))

@@ -10,7 +10,7 @@ from cluster import address, eventually
 from installing import environment, examples, installed, libraries, line_count, run
 from sending import MAIL_DOMAIN, CountingProxy, Sink, assert_lint_passes, sending_cluster
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.slow, pytest.mark.integration]
 
 SMTPLIB, ASYNCIO, _, _, PREFERENCES, IMPORT, _ = examples("python.md")
 OPT_IN, = examples("preferences.md")

@@ -15,7 +15,7 @@ from node_package import Project, documented, needs_node
 from pretender import SILENCE, Asked, Pretender, reply, results
 from sending import MAIL_DOMAIN, CountingProxy, Sink, sending_cluster
 
-pytestmark = [pytest.mark.integration, needs_node]
+pytestmark = [pytest.mark.slow, pytest.mark.integration, needs_node]
 
 MAILER = """
 const log = [], logger = { warn: (line) => log.push(line) };
@@ -193,7 +193,6 @@ def test_what_chooses_the_stream(send: Send, sending: Cluster, sink: Sink) -> No
     assert not any(text in content for text in (b"X-Quell", b"List-", b"lea@"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["kill", "pause"])
 def test_resets_arrive_in_an_outage(
         fresh: Callable[[], Cluster], tmp_path: Path, sink: Sink, fault: str) -> None:

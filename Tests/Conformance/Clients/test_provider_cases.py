@@ -21,7 +21,7 @@ from node_package import Project, installed, needs_node
 from sending import sending_cluster
 from sending_api import SendingApi
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.slow, pytest.mark.integration]
 
 SUPPORT = ROOT / "Tests" / "Support"
 ANN, BOB, CY, LEFT, BLOCKED = (
@@ -265,7 +265,6 @@ def test_messenger_retries_for_as_long_as_copies_get_through(senders):
 
 
 @needs_node
-@pytest.mark.slow
 def test_nodemailer_retries_for_as_long_as_copies_get_through(senders, tmp_path):
     """Ann's copy is accepted during Bob's third attempt, which earns him a fifth."""
     project = Project(tmp_path, [senders.cluster.node.http], senders.cluster.api_key)

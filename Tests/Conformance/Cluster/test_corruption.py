@@ -15,6 +15,7 @@ from corruption import flip_bit, row_of, rows
 from joining import joiner
 from planted import delete, fill, linked, marks_of, put, repair, repair_at, sealed
 
+pytestmark = pytest.mark.slow
 NO_REPAIR = ("--repair-interval", "0")
 # Offsets in a record's key.
 TENANT, RECIPIENT, LAST_OF_RECIPIENT, TOPIC, REASON = 0, 8, 23, 31, 32
@@ -37,8 +38,7 @@ def decisions(node, people, topic="*"):
     return {result["decision"] for result in Api(node).check_many(people, topic=topic)}
 
 
-@pytest.mark.parametrize("byte", [
-    TENANT, RECIPIENT, pytest.param(LAST_OF_RECIPIENT, marks=pytest.mark.slow), TOPIC, REASON])
+@pytest.mark.parametrize("byte", [TENANT, RECIPIENT, LAST_OF_RECIPIENT, TOPIC, REASON])
 def test_a_corrupt_key_on_a_running_node(fresh, byte):
     """A check without a topic, and one of a paused recipient, both depend on the lookup."""
     cluster = fresh(nodes=3)

@@ -17,6 +17,7 @@ from personal_data import history, known, report, rows
 from planted import linked, repair, repair_at, sealed
 from samples import upgraded
 
+pytestmark = pytest.mark.slow
 TABLES = (b"history", b"evidence")
 
 
@@ -116,7 +117,6 @@ def with_gap(tmp_path):
         yield sample
 
 
-@pytest.mark.slow
 def test_repair_restores_whole_since_unless_rows_are_lost(with_gap):
     """After a rolling restart, no node has seen every write, but together they have every row."""
     cluster, _, told = with_gap

@@ -15,6 +15,7 @@ from joining import joiner
 from member import FRAME, PING, PONG, Member
 from planted import linked, repair, repair_at, settings
 
+pytestmark = pytest.mark.slow
 NO_REPAIR = ("--repair-interval", "0")
 # The first two bytes of peer messages (Docs/internals/formats.md).
 PREPARE, PROMISED, DECLINED = b"\1\x09", b"\1\x0a", b"\1\x0d"

@@ -13,6 +13,7 @@ from forwarders import SECRET, Receiver
 from provider_lists import LISTINGS, LISTS, Entry, ProviderList, Repairer, resubscribe
 from subscriber import put, run
 
+pytestmark = pytest.mark.slow
 ADA, BOB, CY, DEE = PEOPLE = [f"{name}@example.com" for name in ("ada", "bob", "cy", "dee")]
 KINDS = [pytest.param(kind, marks=[pytest.mark.integration] * (kind == "ses")) for kind in LISTS]
 LONG_AGO = 1_600_000_000

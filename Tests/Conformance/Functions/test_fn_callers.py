@@ -19,7 +19,7 @@ from cluster import ROOT, Cluster, address, call, eventually, quell
 from fn import CACHE, admin, edit, fn, seed
 from scripts import deploy, example, needs_engine, project, run
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 SECRET = "the key of the previous system"
 JOSE = Path("/usr/share/nodejs/jose-browser-runtime")
 STAGES = "capabilities: {stage: [suppress]}\nlimits: {staged_effects: 1, deadline_ms: 50}\n"
@@ -305,7 +305,6 @@ def test_a_fixture_that_suppresses_on_get_fails(tmp_path):
     assert "only on POST" in run("test", folder, code=1)
 
 
-@pytest.mark.slow
 def test_a_swift_function_verifies_a_link(two, tmp_path):
     """The guide's example handler, with other paths for digests and public keys."""
     source = (ROOT / "Docs" / "functions" / "examples" / "OldLink.swift").read_text()

@@ -16,6 +16,7 @@ from cluster import Cluster, address, call, eventually, quell, split
 from fn import LATER, deploy, drop_expected, edit, fn, shipped
 from statements import said as stated
 
+pytestmark = pytest.mark.slow
 THREADS = {"state", "state-disk", "state-remove"}
 
 
@@ -309,7 +310,6 @@ def test_a_node_that_cannot_count_yet_says_nothing(tmp_path):
         assert "allow" not in said, (said, kept(young), kept(lacking))
 
 
-@pytest.mark.slow
 def test_nothing_is_there_while_nobody_counts(tmp_path):
     """No file, thread or frame before the first such function, nor after the last."""
     with Cluster(tmp_path / "dev", "--worker-threads", "1", nodes=3) as cluster:

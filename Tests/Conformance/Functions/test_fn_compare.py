@@ -20,7 +20,7 @@ from fn import activation, admin, edit, get
 from joining import joiner
 from scripts import deploy, example, needs_engine, project
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 HOOK = """export default { async fetch(request, env, ctx) {
   const e = await request.json();
   %s
@@ -185,7 +185,6 @@ def test_a_first_version_and_a_forwarder(site, tmp_path):
     assert done.returncode == 64 and "without --compare" in done.stderr, done
 
 
-@pytest.mark.slow
 def test_a_crash_ends_the_comparison_at_once(site, tmp_path):
     good = site.activate(hook(tmp_path))
     with site.comparing(hook(tmp_path, "e.list.trim();" + STORE), time="1h") as job:
@@ -195,7 +194,6 @@ def test_a_crash_ends_the_comparison_at_once(site, tmp_path):
     assert site.row()["digest"] == good and site.has_every_opt_out()
 
 
-@pytest.mark.slow
 def test_a_quiet_function_and_a_killed_job(site, tmp_path):
     site.activate(hook(tmp_path))
     new = hook(tmp_path, "if (e.email) " + STORE)
@@ -207,7 +205,6 @@ def test_a_quiet_function_and_a_killed_job(site, tmp_path):
     assert site.quietly(new, "--min-calls", "0").returncode == 0
 
 
-@pytest.mark.slow
 def test_a_nightly_table_passes_unless_it_is_cut_short(site, tmp_path):
     folder = example(tmp_path, "block-list")
 
@@ -225,7 +222,6 @@ def test_a_nightly_table_passes_unless_it_is_cut_short(site, tmp_path):
     assert done.returncode == 1 and json.loads(done.stdout)["accept"].startswith("table@"), done
 
 
-@pytest.mark.slow
 def test_a_wrong_list_of_the_right_size(site, tmp_path):
     """It ends every denial, which is a tenth of the mail."""
     folder = example(tmp_path, "block-list")
@@ -252,7 +248,6 @@ def test_a_wrong_list_of_the_right_size(site, tmp_path):
     assert done.returncode == 0 and "warning: no call was compared" in done.stderr, done
 
 
-@pytest.mark.slow
 def test_a_button_that_posts_nothing(site, tmp_path):
     assert quell("fn", "new", "unsubscribe", "--language", "ts", cwd=tmp_path).returncode == 0
     folder = tmp_path / "unsubscribe"
@@ -264,7 +259,6 @@ def test_a_button_that_posts_nothing(site, tmp_path):
     assert done.returncode == 1 and json.loads(done.stdout)["accept"].startswith("form@"), done
 
 
-@pytest.mark.slow
 def test_a_grant_needs_an_admin_and_is_kept(site, tmp_path):
     def version(condition):
         folder = hook(tmp_path, condition + STORE.replace("suppress(", 'suppressFor("demo", '))
@@ -286,7 +280,6 @@ def test_a_grant_needs_an_admin_and_is_kept(site, tmp_path):
     assert site.command("fn", "grant", "rm", "hook").returncode == 0
 
 
-@pytest.mark.slow
 def test_only_a_node_lost_during_the_comparison_prevents_it(site, tmp_path):
     site.activate(hook(tmp_path))
     new, lost = hook(tmp_path, "if (e.email) " + STORE), site.edge[2]

@@ -14,7 +14,7 @@ from fn import CACHE, activation, admin, edit, get
 from scripts import deploy, example, needs_engine, project, run
 from terminal import at_terminal
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 LIMITS = "limits: {deadline_ms: 50}\n"
 TALKER = """export default { fetch(request, env, { path }) {
   if (path !== "ok") console.log("saw", path);
@@ -169,7 +169,6 @@ def test_a_dry_run_refuses_what_nodes_refuse(site, tmp_path):
     assert "function.yaml" in run("deploy", built, "--dry-run", "--cluster", site.file, code=78)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [*EXAMPLES, "check", "preferences", "unsubscribe"])
 def test_examples_and_templates_pass_a_first_comparison(site, tmp_path, name):
     """Rules and pages are compared with the built-in function."""

@@ -12,10 +12,8 @@ from cluster import Cluster, Node, address, call, eventually, quell, split
 from fn import CACHE, activation, admin, edit, fn
 from scripts import deploy, needs_engine, project, run
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 languages = pytest.mark.parametrize("language", ["js", "swift"])
-swift_in_live = pytest.mark.parametrize(
-    "language", ["js", pytest.param("swift", marks=pytest.mark.slow)])
 # A version fails on an address that starts with one of these words.
 FAULTS = ("throw", "loop", "memory")
 WEBHOOK = ("capabilities: {stage: [suppress]}\nlimits: {staged_effects: 1}\n"
@@ -174,7 +172,6 @@ def test_use_previous_permits_fallback_and_rollback(
     is_rolled_back(four, "shop", done["digest"])
 
 
-@pytest.mark.slow
 @languages
 def test_a_failure_postpones_only_its_message(
         four: Cluster, faulty: Faulty, tmp_path: Path, language: str) -> None:
@@ -203,8 +200,7 @@ def test_a_failure_postpones_only_its_message(
     assert bad.partition("@")[0] not in logs
 
 
-@pytest.mark.slow
-@swift_in_live
+@languages
 @pytest.mark.parametrize("trial", ["canary", "shadow"])
 def test_a_failing_canary_or_shadow_of_a_rule_ends(
         four: Cluster, faulty: Faulty, tmp_path: Path, language: str, trial: str) -> None:
@@ -272,7 +268,6 @@ def test_a_fixture_outside_the_classes_is_allowed(tmp_path: Path) -> None:
     assert "allow, expected deny" in run("test", folder, code=1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("statement, warning", [
     ("", ""), ("while (calls > 100) {}", "raise `limits.deadline_ms`"),
     ("kept.push(new Uint8Array(100000));", "out of memory")])

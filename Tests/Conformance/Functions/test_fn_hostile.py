@@ -13,6 +13,7 @@ from fn import (
     LATER, admin, artifact, built, deploy, edit, fn, function, get, greet, greets, runs, seed,
     shipped)
 
+pytestmark = pytest.mark.slow
 EMPTY = b"\0asm\1\0\0\0"
 
 
@@ -105,7 +106,6 @@ def test_a_signature_counts_at_the_start(three, parts, tmp_path):
     assert greets(node, "Hello, Ada!\n")
 
 
-@pytest.mark.slow
 def test_a_file_of_another_artifact_is_no_artifact(three, tmp_path):
     """Digest is identity: what lies under a name and is something else is fetched again."""
     node, folder = three.nodes[2], greet(tmp_path)
@@ -126,7 +126,6 @@ def test_a_file_of_another_artifact_is_no_artifact(three, tmp_path):
     fn(three, "rollback", "greet", "--to", older)
 
 
-@pytest.mark.slow
 def test_a_node_that_cannot_load_it_keeps_what_served(three, tmp_path):
     """What runs goes on where the new version does not load, and follows once it can."""
     folder = greet(tmp_path)
@@ -159,7 +158,6 @@ def test_a_node_that_cannot_load_it_keeps_what_served(three, tmp_path):
     fn(three, "rollback", "greet", "--to", older)
 
 
-@pytest.mark.slow
 def test_effects_on_get_are_a_bad_response(three, tmp_path):
     """Effects on GET, HEAD, OPTIONS are a bad response; the built-in answers, nobody is suppressed.
     """

@@ -14,6 +14,8 @@ from cluster import Cluster, address, call, eventually, quell, split
 from fn import (
     CACHE, admin, artifact, built, deploy, fn, function, greet, greets, seed)
 
+pytestmark = pytest.mark.slow
+
 
 class Proxy:
     """Ends TLS before a port, as a proxy does that stands beside a node."""

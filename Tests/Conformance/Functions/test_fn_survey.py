@@ -18,6 +18,7 @@ from planted import repair
 from feeds import feed
 from surveys import history, post
 
+pytestmark = pytest.mark.slow
 ANSWERS = 10_000 if os.environ.get("QUELL_LIVE") == "full" else 100
 AWKWARD = 'Zu viele "Mails" \\ 🙁\n<b>","ref":"x'
 

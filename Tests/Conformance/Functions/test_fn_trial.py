@@ -26,6 +26,8 @@ from fn import (
     shipped,
 )
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
@@ -156,7 +158,6 @@ def test_a_canary_that_always_traps(three, tmp_path):
                            for node in three.nodes), "the log line")
 
 
-@pytest.mark.slow
 def test_a_fresh_version_that_breaks_goes_back(three, tmp_path):
     """Automatic revert: a new generation names the previous digest; the next deploy ends it."""
     first = deploy(three, greet(tmp_path))
@@ -235,7 +236,6 @@ def test_a_shadow_that_loosens_is_not_promoted(three, tmp_path):
     assert {one["decision"] for one in Api(three.node).check_many(readers)} == {"deny"}
 
 
-@pytest.mark.slow
 def test_a_shadow_delays_no_answer(three, tmp_path):
     """A shadow is asked once the answer has left: who has the answer finds it not compared yet."""
     deploy(three, greet(tmp_path))
@@ -262,7 +262,6 @@ def test_a_shadow_delays_no_answer(three, tmp_path):
     told(three, "shadow", "greet", "--percent", "0")
 
 
-@pytest.mark.slow
 def test_a_canary_that_fails_is_answered_for_by_what_serves(three, tmp_path):
     """A failing canary: the same request is answered by the version that serves, not the built-in.
     """
@@ -301,7 +300,6 @@ def test_a_canary_that_fails_is_answered_for_by_what_serves(three, tmp_path):
     told(three, "rm", "check")
 
 
-@pytest.mark.slow
 def test_two_activations_at_once(three, tmp_path):
     """Of two activations at once one serves, and the other is answered 409."""
     digests = []

@@ -25,7 +25,7 @@ from scripts import deploy, example, needs_engine, project, run
 from feeds import feed
 from surveys import history, post
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 EXAMPLES = ROOT / "Functions" / "examples"
 ANSWERS = 10_000 if os.environ.get("QUELL_LIVE") == "full" else 48
 

@@ -11,7 +11,7 @@ from cluster import address, call, eventually, quell
 from fn import get
 from scripts import ENGINE, deploy, needs_engine, project, run
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 OK = 'export default { fetch: () => new Response("ok") };\n'
 HOOK = "capabilities: {stage: [suppress]}\nroutes: [{path: /f/hook/*, methods: [POST]}]\n"
 TEST = 'import { assert, context, test } from "quell:test";\n'

@@ -19,7 +19,7 @@ from fn import unpacked
 from releases import NEWEST
 from scripts import deploy, example, needs_engine, project, run
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 CASES = ROOT / "Tests" / "Support" / "signature_cases.mjs"
 JOSE = Path("/usr/share/nodejs/jose-browser-runtime")
 SHA256 = hashes.SHA256()

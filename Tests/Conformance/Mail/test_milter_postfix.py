@@ -26,7 +26,7 @@ from postfix import Postfix, shipped
 from sending import Sink, dkim_key
 from signing import openssl
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.slow, pytest.mark.integration]
 
 PAGE = (ROOT / "Docs" / "sending" / "milter.md").read_text(encoding="utf-8")
 NEWS = ("From: News <news@example.com>\r\nSubject: News\r\nMIME-Version: 1.0\r\n"

@@ -21,7 +21,7 @@ from postfix import Postfix
 from sending import Session, Sink
 from signing import openssl
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.slow, pytest.mark.integration]
 
 IS_FULL = os.environ.get("QUELL_LIVE") == "full"
 SECONDS = 1_200 if IS_FULL else DEADLINE
@@ -238,7 +238,6 @@ def test_an_outage_stops_all_but_sign_in_mail(start):
     eventually(has_sent_the_rest, "the waiting mail", SECONDS, every=1)
 
 
-@pytest.mark.slow
 def test_resets_overtake_a_newsletter_of_the_same_sender(start):
     """The provider is throttled, and the node runs, is stopped, and is frozen."""
     relay = start(f"quell_fail_open_senders =\nquell_deadline = {2 if IS_FULL else 1}s\n")
@@ -277,7 +276,6 @@ def test_resets_overtake_a_newsletter_of_the_same_sender(start):
     assert {mail.sender for mail in relay.provider.mails[1:]} == {"hello@example.com"}
 
 
-@pytest.mark.slow
 def test_logins_own_relays_and_large_mail(start, tmp_path):
     """The login also classifies a message that made the second pass."""
     with Sink() as own:
@@ -314,7 +312,6 @@ def test_logins_own_relays_and_large_mail(start, tmp_path):
         assert is_whole
 
 
-@pytest.mark.slow
 def test_observe_mode_sends_everything(start):
     """Also mail that no rule matches, and while the node is down; urgent mail goes first."""
     relay = start(settings("move-to-quell.md"))

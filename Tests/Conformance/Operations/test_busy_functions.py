@@ -19,7 +19,7 @@ from cluster import DEADLINE, Cluster, Dialed, address, call, eventually, outlas
 from rules import new_tenant
 from scripts import needs_engine
 
-pytestmark = needs_engine
+pytestmark = [pytest.mark.slow, needs_engine]
 CHECK = "/v1/check?stream=marketing&topic=news&address=ann@example.com"
 
 
@@ -165,14 +165,12 @@ def drain_and_stop_during_opt_outs(hook):
     return people
 
 
-@pytest.mark.slow
 def test_a_drained_node_may_stop_only_after_its_queued_calls(hook):
     people = drain_and_stop_during_opt_outs(hook)
     restart(hook)
     assert {Api(hook.node, hook.key).decision(person) for person in people} == {"deny"}
 
 
-@pytest.mark.slow
 def test_a_drained_cache_node_delivers_its_queued_opt_outs_before_it_stops(tmp_path):
     with webhook(tmp_path, caches=1) as hook:
         people = drain_and_stop_during_opt_outs(hook)
@@ -180,7 +178,6 @@ def test_a_drained_cache_node_delivers_its_queued_opt_outs_before_it_stops(tmp_p
         assert {at_voter.decision(person) for person in people} == {"deny"}
 
 
-@pytest.mark.slow
 def test_a_stop_runs_every_received_call(hook):
     """Some calls are queued, and others are still unread or pipelined when SIGTERM arrives."""
     node, people = hook.node, [address() for _ in range(440)]
@@ -202,7 +199,6 @@ def test_a_stop_runs_every_received_call(hook):
     assert [at for at, person in enumerate(people) if api.decision(person) != "deny"] == []
 
 
-@pytest.mark.slow
 def test_a_caller_is_refused_after_30_seconds_with_a_status_that_it_retries(hook):
     node, person = hook.node, address()
 
@@ -259,7 +255,6 @@ def test_departed_calls_are_dropped_only_beyond_half_of_the_connections(hook):
     assert 45 <= stored() < 60
 
 
-@pytest.mark.slow
 def test_departed_calls_leave_room_for_other_large_bodies(hook):
     node = hook.node
     path, body, headers = hook.request("basic", hook.call_work)

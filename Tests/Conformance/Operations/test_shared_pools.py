@@ -22,6 +22,7 @@ from site_nodes import (
     MARKS, SiteConnection, add_site_key, lookup, record_key, site_port, suppress, write)
 from webhook_batches import PATH, unsubscribes
 
+pytestmark = pytest.mark.slow
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
 

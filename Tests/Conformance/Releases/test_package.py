@@ -16,6 +16,7 @@ from conda import from_conda
 from once import built_once
 from tours import Operator, commands
 
+pytestmark = pytest.mark.slow
 URL = ("--public-url", "https://unsubscribe.example.com")
 UNIT = ROOT / "Deploy" / "systemd" / "quell.service"
 
@@ -72,7 +73,6 @@ def test_the_package_has_all_of_it(packages):
         path.rstrip(".0123456789") for path in modes}
 
 
-@pytest.mark.slow
 @pytest.mark.integration
 def test_the_tarball_on_glibc_2_34(packages, tmp_path):
     """In a root that has nothing but RHEL 9's versions of the C and C++ libraries."""
@@ -247,7 +247,6 @@ def with_simulations(page: str) -> list[tuple[str, list[str]]]:
     return steps
 
 
-@pytest.mark.slow
 def test_move_to_quell(packages, tmp_path):
     """The guide works as printed, from the installed package and its one settings file."""
     if subprocess.run(["unshare", "--mount", "--net", "true"], check=False).returncode:
@@ -265,7 +264,6 @@ def test_move_to_quell(packages, tmp_path):
         operator.leave()
 
 
-@pytest.mark.slow
 def test_the_rails_guide_prepares_a_node(packages, tmp_path):
     """Its first steps lead from the installed package to a key that can create a link."""
     if subprocess.run(["unshare", "--mount", "--net", "true"], check=False).returncode:

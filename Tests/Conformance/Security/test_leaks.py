@@ -15,6 +15,7 @@ from cluster import BINARY, DEADLINE, ROOT, Cluster, address, eventually, quell
 from fn import CACHE, deploy, greet, greets
 from rekeying import sending, states, verb
 
+pytestmark = pytest.mark.slow
 BOOK = (ROOT / "Docs/operating/key-rotation.md").read_text()
 STEPS = dict(re.findall(r"(?ms)^## ([^\n]+)\n(?:(?!^## ).)*?```sh\n(.*?)```", BOOK))
 
